@@ -10,8 +10,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/access"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -139,8 +139,8 @@ func applyPipeline(ctx context.Context, worker pipelineWorker, c *gin.Context) (
 // previewPipeline responds to GET for the stored pipeline, and to POST for the one in the body.
 func previewPipeline(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error) {
 	count, err := strconv.Atoi(c.DefaultQuery("count", "1"))
-	if err != nil || count < 1 || count > tablescan.MaxSamples {
-		return response{}, api.Errorf(http.StatusBadRequest, "count must be a number from 1 to %d", tablescan.MaxSamples)
+	if err != nil || count < 1 || count > plans.MaxSamples {
+		return response{}, api.Errorf(http.StatusBadRequest, "count must be a number from 1 to %d", plans.MaxSamples)
 	}
 
 	var file *api.Pipeline

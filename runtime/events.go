@@ -14,12 +14,12 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/pipeline/eventwriter"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/sink"
@@ -37,9 +37,9 @@ func (b *taskBuilder) newScreen() (screen sink.Screen, _ error) {
 		return screen, nil
 	}
 
-	var hiding *tablestream.Hiding
-	if err := json.Unmarshal([]byte(cmp.Or(b.connectorConfig[tablestream.HidingKey], "null")), &hiding); err != nil {
-		return nil, &permanentError{fmt.Errorf("reading %s: %w", tablestream.HidingKey, err)}
+	var hiding *streamspec.Hiding
+	if err := json.Unmarshal([]byte(cmp.Or(b.connectorConfig[streamspec.HidingKey], "null")), &hiding); err != nil {
+		return nil, &permanentError{fmt.Errorf("reading %s: %w", streamspec.HidingKey, err)}
 	}
 	return eventwriter.NewMask(hiding, b.clients(), b.rights.mayRead), nil
 }
@@ -114,8 +114,8 @@ func readEventSettings(settings map[string]string) (cfg eventwriter.Config, err 
 	cfg.Tables, cfg.Overrides = kafka.SplitList(settings["replica.tables"]), kafka.Overrides(settings, "producer")
 
 	cfg.Spec, err = eventspec.Parse(settings[eventspec.Key])
-	skipsErr := json.Unmarshal([]byte(cmp.Or(settings[tablestream.SkippedKey], "null")), &cfg.Skips)
-	hidingErr := json.Unmarshal([]byte(cmp.Or(settings[tablestream.HidingKey], "null")), &cfg.Hiding)
+	skipsErr := json.Unmarshal([]byte(cmp.Or(settings[streamspec.SkippedKey], "null")), &cfg.Skips)
+	hidingErr := json.Unmarshal([]byte(cmp.Or(settings[streamspec.HidingKey], "null")), &cfg.Hiding)
 	return cfg, errors.Join(err, skipsErr, hidingErr)
 }
 

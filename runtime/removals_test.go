@@ -14,8 +14,8 @@ import (
 	_ "modernc.org/sqlite"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
@@ -33,7 +33,7 @@ func TestOnlyANewHandWrittenSinkGetsTheStamp(t *testing.T) {
 		"changed after it is new": {config{}, config{StampKey: "true"}, true},
 		"changed after upgrading": {config{}, config{"name": "old"}, false},
 		"sent by the user":        {config{StampKey: "true"}, config{"name": "old"}, false},
-		"target of a pipeline":    {config{tablestream.EnabledKey: "true"}, nil, false},
+		"target of a pipeline":    {config{streamspec.EnabledKey: "true"}, nil, false},
 		"follower of a pipeline":  {config{eventspec.FollowerKey: "true"}, nil, false},
 	} {
 		Stamp(c.given, c.stored, class)

@@ -10,14 +10,14 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/runtime/plugins"
 	"github.com/penstockio/penstock/runtime/policy"
 )
 
 // IsReplica reports whether a connector writes or reads a table stream.
-func IsReplica(cfg map[string]string) bool { return policy.Is(cfg[tablestream.EnabledKey], "true") }
+func IsReplica(cfg map[string]string) bool { return policy.Is(cfg[streamspec.EnabledKey], "true") }
 
 // commitsSeldom reports whether a sink keeps replicas in an object store.
 func commitsSeldom(class *plugins.ConnectorClass, cfg map[string]string) bool {
@@ -30,7 +30,7 @@ func noticesGaps(class *plugins.ConnectorClass, cfg map[string]string) bool {
 	if !IsReplica(cfg) {
 		return false
 	}
-	_, reportsGaps := class.Config.Key(tablestream.SkippedKey)
+	_, reportsGaps := class.Config.Key(streamspec.SkippedKey)
 	return reportsGaps || cmp.Or(cfg["replica.mode"], "mirror") == "mirror"
 }
 

@@ -9,12 +9,11 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/pipeline/topicreader"
 	"github.com/penstockio/penstock/internal/pipeline/topicreader/topictables"
 	"github.com/penstockio/penstock/internal/plugin/host"
@@ -38,7 +37,7 @@ func (b *taskBuilder) openTopics(ctx context.Context) (runningTask, error) {
 	if err != nil {
 		return nil, &permanentError{err}
 	}
-	for _, suffix := range []string{tablestream.StateTopicSuffix, topicspec.SignalSuffix} {
+	for _, suffix := range []string{streamformat.StateTopicSuffix, topicspec.SignalSuffix} {
 		if err := b.rights.require(access.Read, access.Topic, cfg.Spec.Prefix+suffix); err != nil {
 			return nil, err
 		}
@@ -134,7 +133,7 @@ func (e *environment) OpenTopicPlanner(connector string, config map[string]strin
 	plans.OfSource.Handle(router, func(ctx context.Context, r plans.Request) (plans.Source, error) {
 		plan, err := topicreader.Plan(ctx, cfg, r.Plan.Records)
 		if err != nil {
-			return plans.Source{}, fmt.Errorf("%w: %w", tablescan.ErrNoPlan, err)
+			return plans.Source{}, fmt.Errorf("%w: %w", plans.ErrNoPlan, err)
 		}
 		return plans.Source{Plan: plan}, nil
 	})

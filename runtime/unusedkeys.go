@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
 	"github.com/penstockio/penstock/internal/settingname"
 	"github.com/penstockio/penstock/runtime/convert"
@@ -78,7 +78,7 @@ func unusedKeys(cfg map[string]string, class *plugins.ConnectorClass) []UnusedKe
 
 	var unused []UnusedKey
 	for _, name := range slices.Sorted(maps.Keys(cfg)) {
-		isOfFollower := name == eventspec.FollowerKey || name == tablestream.HidingKey && followsEvents(cfg)
+		isOfFollower := name == eventspec.FollowerKey || name == streamspec.HidingKey && followsEvents(cfg)
 		if IsWorkersReloadKey(name) || name == OwnerKey || name == StampKey || isOfFollower || name == settingname.Key {
 			continue
 		}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Config contains the keys that all connectors for change data capture have. A key with suggested values allows only
@@ -89,7 +89,7 @@ var OtherKeys = []connectapi.OtherKey{
 	{Pattern: hashKey.String(), Affects: connectapi.AffectsColumns},
 	{Pattern: truncateKey.String(), Affects: connectapi.AffectsColumns},
 	{Pattern: `snapshot\.select\.statement\.overrides\..+`, Affects: connectapi.AffectsRows},
-	{Pattern: tablestream.ModelKeyPattern},
+	{Pattern: streamspec.ModelKeyPattern},
 
 	{
 		Pattern: `column\.(mask|truncate)\..*`,

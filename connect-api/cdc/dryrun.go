@@ -29,27 +29,27 @@ type Inventory struct {
 	Uncaptured []TableID                  // the tables that the rules or the lists of tables leave out
 	Changes    []tablescan.SourceChange   // that the task would make in the database
 	Domain     table.Domain               // of the values in its tables
-	Databases  []string                   // see [tablescan.SourcePlan]
+	Databases  []string                   // see [plans.SourcePlan]
 }
 
 // OpenPlanner returns the driver of a task that has read its offset, and is not started. Its database is a connected [Planner].
 type OpenPlanner func(ctx context.Context, host connectapi.SourceContext) (*Driver, error)
 
-// WithPlans returns a session for [connectapi.Source.OpenScanner] that answers [tablescan.OpPlan], and passes on other requests.
+// WithPlans returns a session for [connectapi.Source.OpenScanner] that answers [plans.OfSource], and passes on other requests.
 // session is nil if the source has no other one.
 func WithPlans(session connectapi.Scanner, open OpenPlanner) connectapi.Scanner {
 	router := calls.Router{}
 	plans.OfSource.Handle(router, func(ctx context.Context, r plans.Request) (plans.Source, error) {
 		plan, err := open.run(ctx, &r.Plan)
 		if err != nil {
-			return plans.Source{}, fmt.Errorf("%w: %s", tablescan.ErrNoPlan, err.Error())
+			return plans.Source{}, fmt.Errorf("%w: %s", plans.ErrNoPlan, err.Error())
 		}
 		return plan, nil
 	})
 	return router.Before(session)
 }
 
-func (open OpenPlanner) run(ctx context.Context, stored *tablescan.PlanRequest) (none plans.Source, _ error) {
+func (open OpenPlanner) run(ctx context.Context, stored *plans.PlanRequest) (none plans.Source, _ error) {
 	d, err := open(ctx, storedTask{stored: stored})
 	if err != nil {
 		return none, err
@@ -94,7 +94,7 @@ func (open OpenPlanner) run(ctx context.Context, stored *tablescan.PlanRequest) 
 // storedTask is the host of a dry run.
 type storedTask struct {
 	noTask
-	stored *tablescan.PlanRequest
+	stored *plans.PlanRequest
 }
 
 func (t storedTask) Committed() map[connectapi.Partition]connectapi.Offset { return t.stored.Offsets }

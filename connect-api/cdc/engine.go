@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 	"github.com/penstockio/penstock/internal/pipeline/source/topicloads"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/plugin/wire"
 )
 
@@ -69,7 +70,7 @@ func newReplicator(d *Driver) *Replicator {
 // openEngine restores the engine's state at the task's offset.
 func (d *Driver) openEngine(ctx context.Context, e *source.Engine) error {
 	if _, ok := d.db.(Placer); !ok {
-		return connectapi.ConfigError(tablestream.EnabledKey, errNoTableStreams)
+		return connectapi.ConfigError(streamspec.EnabledKey, errNoTableStreams)
 	}
 	d.state.IncrementalJobs = nil
 	return e.Open(ctx)

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // passToEngine does what a signal asks of table streams.
@@ -19,28 +19,28 @@ func (h *signalHandler) passToEngine(e *source.Engine, signal *signal) error {
 		return nil
 	case executeSnapshot:
 		return h.requestLoads(e, signal)
-	case tablestream.SignalType:
+	case streamformat.SignalType:
 	default:
 		return fmt.Errorf("its type %q does not apply to table streams", signal.Type)
 	}
 
 	switch request := signal.Data.Signal; request.Action {
-	case tablestream.ActionBarrier:
+	case streamformat.ActionBarrier:
 		e.Barriers.Request(request.Barrier, request.Topics...)
-	case tablestream.ActionLoad:
+	case streamformat.ActionLoad:
 		r := load.Request{Targets: request.Targets, Reason: request.Reason, Scope: request.Scope}
 		r.IsOptional = request.IsOptional
 		if request.MayCompare {
 			r.Compares = load.ComparesAny
 		}
 		e.Loads().Request(request.Topics, r)
-	case tablestream.ActionResume:
+	case streamformat.ActionResume:
 		if len(request.Topics) == 0 {
 			e.Statuses.AcceptReplacement()
 		} else {
 			e.Streams().Resume(request.Topics)
 		}
-	case tablestream.ActionApprove:
+	case streamformat.ActionApprove:
 		e.Streams().Approve(request.Topics, request.Columns)
 	default:
 		return fmt.Errorf("its action %q is not known", request.Action)

@@ -14,6 +14,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -29,7 +31,7 @@ const (
 // [connectapi.Capabilities.OwnTopics].
 var ReplicaStateTopic = connectapi.Derived{"{topic.prefix|database.server.name}" + replicaStateSuffix + " if replica.enabled=true"}
 
-const replicaStateSuffix = tablestream.StateTopicSuffix
+const replicaStateSuffix = streamformat.StateTopicSuffix
 
 // Placer is a [Database] that can send table streams. Its streams must be [EndFinder]s, and its snapshots [TableDefiner]s.
 type Placer interface {
@@ -155,7 +157,7 @@ const (
 
 // WithReplicaDefaults returns a configuration in which some keys have other defaults if replica.enabled is set.
 func WithReplicaDefaults(raw, defaults map[string]string) map[string]string {
-	if isEnabled, _ := strconv.ParseBool(strings.ToLower(strings.TrimSpace(raw[tablestream.EnabledKey]))); !isEnabled {
+	if isEnabled, _ := strconv.ParseBool(strings.ToLower(strings.TrimSpace(raw[streamspec.EnabledKey]))); !isEnabled {
 		return raw
 	}
 
@@ -167,7 +169,7 @@ func WithReplicaDefaults(raw, defaults map[string]string) map[string]string {
 // readRules compiles replica.rules. It refuses the keys that only apply to events, since they would hide nothing.
 func (s *Settings) readRules() error {
 	if !s.IsReplica {
-		for _, key := range []string{tablestream.RulesKey, tablestream.DocumentsKey} {
+		for _, key := range []string{streamspec.RulesKey, streamspec.DocumentsKey} {
 			if strings.TrimSpace(s.Raw[key]) != "" {
 				return connectapi.ConfigError(key, fmt.Errorf("%s has no effect without replica.enabled=true", key))
 			}
@@ -177,19 +179,19 @@ func (s *Settings) readRules() error {
 
 	if s.ChecksSecret {
 		if err := rules.CheckSecret(string(s.ReplicaSecret)); err != nil {
-			return connectapi.ConfigError(tablestream.SecretKey, err)
+			return connectapi.ConfigError(streamspec.SecretKey, err)
 		}
 	}
 
 	compiled, err := rules.Parse(s.ReplicaRules, string(s.ReplicaSecret))
 	if err != nil {
-		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s%w",
-			settingname.Label(tablestream.RulesKey), err))
+		return connectapi.ConfigError(streamspec.RulesKey, fmt.Errorf("%s%w",
+			settingname.Label(streamspec.RulesKey), err))
 	}
 	s.rules, compiled.SendsOriginals = compiled, s.SendsOriginals
 	compiled.Server, compiled.Namespace = s.ReplicaServer, s.ReplicaNamespace
 	if s.documents, err = documents.Parse(s.Documents, s.MaxRowBytes); err != nil {
-		return connectapi.ConfigError(tablestream.DocumentsKey, err)
+		return connectapi.ConfigError(streamspec.DocumentsKey, err)
 	}
 	if len(s.documents) > 0 {
 		s.rules.SelectOnlyByRules()
@@ -208,7 +210,7 @@ func (s *Settings) readRules() error {
 	}
 	if len(keys) > 0 {
 		return connectapi.ConfigError(keys[0], fmt.Errorf("%s does not apply to table streams: use a rule of the pipeline, "+
-			"or %s", keys[0], settingname.Of(tablestream.RulesKey)))
+			"or %s", keys[0], settingname.Of(streamspec.RulesKey)))
 	}
 
 	if mode := strings.ToLower(strings.TrimSpace(s.Raw["snapshot.mode"])); mode != "" && mode != "initial" && mode != "when_needed" {
@@ -220,12 +222,12 @@ func (s *Settings) readRules() error {
 // readModels compiles the vectors of the rules and the documents.
 func (s *Settings) readModels() error {
 	if err := s.rules.UseModels(s.Models); err != nil {
-		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s%w",
-			settingname.Label(tablestream.RulesKey), err))
+		return connectapi.ConfigError(streamspec.RulesKey, fmt.Errorf("%s%w",
+			settingname.Label(streamspec.RulesKey), err))
 	}
 	for _, spec := range s.documents {
 		if _, err := s.rules.CompileVectors(spec.Vectors); err != nil {
-			return connectapi.ConfigError(tablestream.DocumentsKey, fmt.Errorf("document %s: %w", spec.Name, err))
+			return connectapi.ConfigError(streamspec.DocumentsKey, fmt.Errorf("document %s: %w", spec.Name, err))
 		}
 	}
 	return nil

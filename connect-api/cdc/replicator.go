@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -160,7 +160,7 @@ func (r *Replicator) Jobs() Jobs {
 // LoadsRanges reports whether tables are loaded in ranges. A snapshot then needs no readers, and need not be exact.
 func (r *Replicator) LoadsRanges() bool {
 	d := r.driver
-	return d.options.ReadsRanges && d.settings.Loads == tablestream.InRanges && !d.settings.SendsEvents
+	return d.options.ReadsRanges && d.settings.Loads == streamspec.InRanges && !d.settings.SendsEvents
 }
 
 // IsLoading reports whether a table has a load that is queued or running.

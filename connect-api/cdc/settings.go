@@ -10,11 +10,11 @@ import (
 	"sync/atomic"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connect-api/topicrules"
 	"github.com/penstockio/penstock/internal/format/javaregexp"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -152,7 +152,7 @@ func (s *Settings) IsInFirstSnapshot(id TableID) bool {
 // or is joined by replica.documents. The marks of a cutover never do.
 func (s *Settings) Captures(id TableID) bool {
 	if s.rules == nil {
-		return id.Name != tablestream.CutoverTable && s.tables(id.String())
+		return id.Name != streamspec.CutoverTable && s.tables(id.String())
 	}
 	return s.forEngine().Needs(id.name())
 }

@@ -16,8 +16,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/format/javaregexp"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -51,7 +51,7 @@ type signalData struct {
 		Filter string `json:"filter"`
 	} `json:"additional-conditions"`
 
-	Signal tablestream.Signal `json:"-"`
+	Signal streamformat.Signal `json:"-"`
 }
 
 // isBlocking reports whether the signal asks for a snapshot during which the log is not read.
@@ -306,7 +306,7 @@ func (s *Settings) signalOfRecord(record *connectapi.Record) topicSignal {
 
 	if err := json.Unmarshal(record.Value.Encoded(), &signal.signal); err != nil {
 		signal.Err = fmt.Errorf("reading offset %d of the signal topic as JSON: %w", record.Offset, err)
-	} else if signal.Channel != "rest" && signal.Type != tablestream.SignalType && !slices.Contains(s.SignalChannels, "kafka") {
+	} else if signal.Channel != "rest" && signal.Type != streamformat.SignalType && !slices.Contains(s.SignalChannels, "kafka") {
 		signal.Err = errors.New("it comes from the signal topic, but signal.enabled.channels does not contain kafka")
 	}
 	return signal

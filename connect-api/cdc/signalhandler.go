@@ -12,7 +12,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // waitingSignals is how many signals of the topic are queued while the task is busy.
@@ -138,7 +138,7 @@ func (h *signalHandler) handle(signal signal, problem error) error {
 	}
 
 	switch {
-	case problem == nil && signal.Data.Signal.Action == tablestream.ActionBarrier: // they are frequent
+	case problem == nil && signal.Data.Signal.Action == streamformat.ActionBarrier: // they are frequent
 	case problem == nil:
 		h.driver.status.signalAccepted(signal.ID)
 		h.driver.status.log.Info("signal received", "id", signal.ID, "type", signal.Type, "tables", signal.Data.Tables,

@@ -10,8 +10,6 @@ import (
 type Batch struct {
 	Rows    int
 	Vectors []Vector
-
-	aligned []int64 // see Decode
 }
 
 // EndRow completes a row.

@@ -11,6 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/table"
+	"github.com/penstockio/penstock/internal/pipeline/load/columnmessage"
 )
 
 // sample is a type with values that a vector takes, and some that it refuses.
@@ -94,12 +95,12 @@ func TestAMessageHasExactlyTheUsualRows(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		b, schemas, want := fill(t, random)
 		header := random.IntN(9)
-		message := b.AppendMessage(make([]byte, header))[header:]
+		message := columnmessage.Append(make([]byte, header), b)[header:]
 		if seed%2 == 0 { // as after a socket, which may leave the vectors unaligned
 			message = slices.Clone(message)
 		}
 
-		var decoded columns.Batch
+		var decoded columnmessage.Decoder
 		if err := decoded.Decode(message); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
@@ -115,9 +116,9 @@ func TestADamagedMessageIsRefusedOrCanBeRead(t *testing.T) {
 	for seed := range uint64(1000) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		b, schemas, _ := fill(t, random)
-		message := b.AppendMessage(nil)
+		message := columnmessage.Append(nil, b)
 
-		var decoded columns.Batch
+		var decoded columnmessage.Decoder
 		if cut := message[:random.IntN(len(message))]; decoded.Decode(cut) == nil {
 			t.Fatalf("seed %d: a message that is cut is accepted", seed)
 		}

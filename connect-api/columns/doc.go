@@ -12,5 +12,5 @@
 //	I1  A vector has only usual values. Its methods refuse all others, such as an infinite date or a text that is not UTF-8. The
 //	    source then sends that row as an encoded row, so the code that replaces and reports such values exists only once.
 //	I2  A value in a vector means the same as its encoded field. Only the text of an instant may differ, by zeros at its end.
-//	I3  A decoded batch refers to the memory of its message, which other processes read too. Nobody may change it.
+//	I3  The batch that a target gets refers to memory that other processes read too. Nobody may change it.
 package columns

@@ -11,7 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // instance is a pipeline with a claim, and a name as its owner.
@@ -29,14 +29,14 @@ func newInstance(t *testing.T, m *memory, owner, claim string, adopted ...string
 
 // claimIn returns a claim whose time is some milliseconds from now.
 func claimIn(millis int64, job string) string {
-	return tablestream.Claim{Millis: time.Now().UnixMilli() + millis, Job: job}.String()
+	return streamformat.Claim{Millis: time.Now().UnixMilli() + millis, Job: job}.String()
 }
 
 // offer does what the source and the controller do for some tables: it describes them, and loads those that the sink asks for.
 func (i *instance) offer(tables ...string) {
 	for _, table := range tables {
 		i.restart() // so that it inspects the table at once
-		i.send(table, tablestream.Header{Kind: tablestream.Describe}, nil)
+		i.send(table, streamformat.Header{Kind: streamformat.Describe}, nil)
 		i.run()
 		if i.statusOf(table).NeedsLoad {
 			i.generation += 10
@@ -127,7 +127,7 @@ func TestInstancesDoNotSplitTheTablesOfALongLoad(t *testing.T) {
 		time.Sleep(time.Hour)
 		b.offer("y")
 
-		a.send("y", tablestream.Header{Kind: tablestream.Describe}, nil)
+		a.send("y", streamformat.Header{Kind: streamformat.Describe}, nil)
 		a.run()
 		a.load("y", 500, 7)
 

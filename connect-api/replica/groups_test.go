@@ -12,7 +12,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
@@ -165,8 +165,8 @@ func (p *pipeline) forEachTable(count int, send func(topic string)) {
 }
 
 func (p *pipeline) sendEmptyLoad(topic string) {
-	p.mark(topic, 1, tablestream.RangeMark{Step: tablestream.StepBegin})
-	p.mark(topic, 1, tablestream.RangeMark{Step: tablestream.StepEnd})
+	p.mark(topic, 1, streamformat.RangeMark{Step: streamformat.StepBegin})
+	p.mark(topic, 1, streamformat.RangeMark{Step: streamformat.StepEnd})
 }
 
 func TestAHundredTablesTakeNoMoreRoundTripsThanTen(t *testing.T) {
@@ -179,7 +179,7 @@ func TestAHundredTablesTakeNoMoreRoundTripsThanTen(t *testing.T) {
 			p.forEachTable(count, p.sendEmptyLoad)
 			p.forEachTable(count, func(topic string) { p.insert(topic, 1) })
 			p.restart()
-			p.forEachTable(count, func(topic string) { p.send(topic, tablestream.Header{Kind: tablestream.Describe, Barrier: 1}, nil) })
+			p.forEachTable(count, func(topic string) { p.send(topic, streamformat.Header{Kind: streamformat.Describe, Barrier: 1}, nil) })
 			time.Sleep(time.Minute) // the idle tables are inspected
 			p.run()
 
@@ -196,11 +196,11 @@ func TestAHundredTablesTakeNoMoreRoundTripsThanTen(t *testing.T) {
 }
 
 func (p *pipeline) sendCommit() {
-	const topic = "p" + tablestream.CommitsTopicSuffix
+	const topic = "p" + streamformat.CommitsTopicSuffix
 	c := p.nextCommit
 	c.Millis = time.Now().UnixMilli()
 	p.topics[topic] = append(p.topics[topic], c.Append(nil))
-	p.nextCommit = &tablestream.Commit{Number: c.Number + 1, Previous: c.Number}
+	p.nextCommit = &streamformat.Commit{Number: c.Number + 1, Previous: c.Number}
 }
 
 func TestWholeTransactionsOfAHundredTablesTakeNoMoreRoundTripsThanOfTen(t *testing.T) {
@@ -210,7 +210,7 @@ func TestWholeTransactionsOfAHundredTablesTakeNoMoreRoundTripsThanOfTen(t *testi
 			m := newGroupingMemory(newMemory(true))
 			m.traits.KeepsTransactions, m.commitFaults = true, rand.New(rand.NewPCG(1, 1))
 			p := newPipeline(t, m)
-			p.nextCommit, p.position = &tablestream.Commit{Number: 1}, 1
+			p.nextCommit, p.position = &streamformat.Commit{Number: 1}, 1
 
 			p.forEachTable(count, p.sendEmptyLoad)
 			p.sendCommit()
@@ -284,10 +284,10 @@ func TestAsManyStepsAreInFlightAsTheTargetAllows(t *testing.T) {
 			}
 			p := newPipeline(t, loadingMemory{m})
 
-			p.forEachTable(30, func(topic string) { p.mark(topic, 1, tablestream.RangeMark{Step: tablestream.StepBegin}) })
+			p.forEachTable(30, func(topic string) { p.mark(topic, 1, streamformat.RangeMark{Step: streamformat.StepBegin}) })
 			creating := most
 			most = 0
-			p.forEachTable(30, func(topic string) { p.mark(topic, 1, tablestream.RangeMark{Step: tablestream.StepEnd}) })
+			p.forEachTable(30, func(topic string) { p.mark(topic, 1, streamformat.RangeMark{Step: streamformat.StepEnd}) })
 
 			if creating != want || most != want {
 				t.Errorf("%d tables are created at once and %d written, want %d", creating, most, want)

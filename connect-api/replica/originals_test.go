@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/originals"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
@@ -85,29 +86,29 @@ func newTextSource(t *testing.T, target replica.Target) *textSource {
 	return &textSource{pipeline: newPipeline(t, target), definition: definition}
 }
 
-func (s *textSource) send(h tablestream.Header, data []byte) {
+func (s *textSource) send(h streamformat.Header, data []byte) {
 	must(s.t, s.definition.Seal())
-	h.Position, h.Millis, h.SendsOriginals = tablestream.Position{0, s.position}, time.Now().UnixMilli(), s.sendsOriginals
-	s.topics["a"] = append(s.topics["a"], (&tablestream.Record{Header: h, Definition: &s.definition, Data: data}).Append(nil))
+	h.Position, h.Millis, h.SendsOriginals = streamformat.Position{0, s.position}, time.Now().UnixMilli(), s.sendsOriginals
+	s.topics["a"] = append(s.topics["a"], (&streamformat.Record{Header: h, Definition: &s.definition, Data: data}).Append(nil))
 }
 
 // loadNothing sends a load without rows.
 func (s *textSource) loadNothing() {
 	s.generation++
-	s.send(tablestream.Header{Kind: tablestream.LoadBegin, Generation: s.generation}, nil)
-	s.send(tablestream.Header{Kind: tablestream.LoadEnd, Generation: s.generation}, nil)
+	s.send(streamformat.Header{Kind: streamformat.LoadBegin, Generation: s.generation}, nil)
+	s.send(streamformat.Header{Kind: streamformat.LoadEnd, Generation: s.generation}, nil)
 	s.run()
 }
 
-func (s *textSource) change(op tablestream.Op, values ...string) {
+func (s *textSource) change(op streamformat.Op, values ...string) {
 	for _, value := range values {
 		s.position++
 		field, original, hasOriginal := strings.Cut(value, "/")
-		c := tablestream.Change{Op: op, Position: tablestream.Position{0, s.position}, Row: connectapi.AppendString(nil, field)}
+		c := streamformat.Change{Op: op, Position: streamformat.Position{0, s.position}, Row: connectapi.AppendString(nil, field)}
 		if hasOriginal {
 			c.Originals = c.Originals.Append(tablestream.Original{Form: tablestream.MySQLValue, Loss: s.loss, Data: []byte(original)})
 		}
-		s.send(tablestream.Header{Kind: tablestream.Changes, HasOriginals: hasOriginal}, tablestream.AppendChange(nil, &c))
+		s.send(streamformat.Header{Kind: streamformat.Changes, HasOriginals: hasOriginal}, streamformat.AppendChange(nil, &c))
 	}
 }
 
@@ -133,12 +134,12 @@ func TestADeleteWithoutAKeyFindsTheRowWithItsOriginal(t *testing.T) {
 		s := newTextSource(t, k)
 		s.sendsOriginals = true
 		s.loadNothing()
-		s.change(tablestream.Insert, "x", "x/first", "x/second", "x/third")
+		s.change(streamformat.Insert, "x", "x/first", "x/second", "x/third")
 		s.run()
 
-		s.change(tablestream.Delete, "x/second")
-		s.change(tablestream.Insert, "y/early", "y/late")
-		s.change(tablestream.Delete, "y/early")
+		s.change(streamformat.Delete, "x/second")
+		s.change(streamformat.Insert, "y/early", "y/late")
+		s.change(streamformat.Delete, "y/early")
 
 		s.expect(k.memory, "first late third x")
 	})
@@ -149,15 +150,15 @@ func TestADeleteWithAnOriginalFindsARowFromBeforeTheUpgrade(t *testing.T) {
 		k := &keeper{memory: newMemory(true)}
 		s := newTextSource(t, k)
 		s.loadNothing()
-		s.change(tablestream.Insert, "x", "x", "x", "x", "y")
+		s.change(streamformat.Insert, "x", "x", "x", "x", "y")
 		s.sendsOriginals, s.loss = true, tablestream.LossOfValue
-		s.change(tablestream.Insert, "x/new", "x/other")
+		s.change(streamformat.Insert, "x/new", "x/other")
 		s.run()
 
-		s.change(tablestream.Delete, "x/new", "x/new", "x", "x/old")
+		s.change(streamformat.Delete, "x/new", "x/new", "x", "x/old")
 		s.expect(k.memory, "other x y")
 
-		s.change(tablestream.Delete, "z/never")
+		s.change(streamformat.Delete, "z/never")
 		if s.run(); !s.statusOf("a").NeedsLoad {
 			t.Error("the delete of a row that the table lacks causes no resync")
 		}
@@ -170,11 +171,11 @@ func TestAKeyWhoseDetailATargetLacksStopsTheTable(t *testing.T) {
 		s := newTextSource(t, m)
 		s.definition.Key, s.sendsOriginals = []int{0}, true
 		s.loadNothing()
-		s.change(tablestream.Insert, "x/usual")
+		s.change(streamformat.Insert, "x/usual")
 		s.expect(m, "x")
 
 		s.loss = tablestream.LossOfDetail
-		s.change(tablestream.Delete, "x/rare")
+		s.change(streamformat.Delete, "x/rare")
 		s.run()
 
 		status := s.statusOf("a")
@@ -199,7 +200,7 @@ func TestATableIsAuditedWheneverOriginalsBegin(t *testing.T) {
 		}{{false, 0}, {true, 1}, {true, 1}, {false, 1}, {true, 2}} {
 			s.restart()
 			s.sendsOriginals = step.sendsOriginals
-			s.change(tablestream.Insert, "x")
+			s.change(streamformat.Insert, "x")
 			s.run()
 
 			if len(k.audited) != step.wantedAudits {
@@ -216,7 +217,7 @@ func TestANewTableWithOriginalsIsNotAudited(t *testing.T) {
 		s.sendsOriginals = true
 
 		s.loadNothing()
-		s.change(tablestream.Insert, "x/y")
+		s.change(streamformat.Insert, "x/y")
 
 		if s.expect(k.memory, "y"); len(k.audited) > 0 {
 			t.Error("the table was audited")
@@ -235,7 +236,7 @@ func TestAColumnThatNeedsOriginalsAfterAnUpgradeIsNoSchemaChange(t *testing.T) {
 				s.loadNothing()
 
 				s.sendsOriginals, s.definition.Columns[0].NeedsOriginals = true, true
-				s.change(tablestream.Insert, "x")
+				s.change(streamformat.Insert, "x")
 				s.expect(k.memory, "x")
 
 				if len(k.audited) != 1 || k.audited[0].Columns[0].LacksOriginals != (mode == replica.Mirror) {
@@ -245,10 +246,10 @@ func TestAColumnThatNeedsOriginalsAfterAnUpgradeIsNoSchemaChange(t *testing.T) {
 				s.config.SchemaChanges = replica.Evolve
 				s.restart()
 				s.definition.Columns[0].Name = "w"
-				s.send(tablestream.Header{Kind: tablestream.Describe}, nil)
+				s.send(streamformat.Header{Kind: streamformat.Describe}, nil)
 				s.run()
 				s.definition.Columns[0].Name = "v"
-				s.change(tablestream.Insert, "y")
+				s.change(streamformat.Insert, "y")
 				s.expect(k.memory, "x y")
 			})
 		})
@@ -264,18 +265,18 @@ func TestAResyncAfterAnAuditGivesAColumnItsOriginals(t *testing.T) {
 		s.loadNothing()
 
 		s.sendsOriginals, s.definition.Columns[0].NeedsOriginals = true, true
-		s.send(tablestream.Header{Kind: tablestream.Describe}, nil)
+		s.send(streamformat.Header{Kind: streamformat.Describe}, nil)
 		s.run()
 		if status := s.statusOf("a"); !status.NeedsLoad || !strings.Contains(status.Cause, "column v is wrong") {
 			t.Fatalf("the status is %+v", status)
 		}
 
 		s.loadNothing()
-		s.change(tablestream.Insert, "x/y")
+		s.change(streamformat.Insert, "x/y")
 		s.expect(k.memory, "y")
 
 		s.sendsOriginals, s.definition.Columns[0].NeedsOriginals = false, false
-		s.change(tablestream.Insert, "z")
+		s.change(streamformat.Insert, "z")
 		s.run()
 		if status := s.statusOf("a"); !status.NeedsLoad || !strings.Contains(status.Cause, "another form") {
 			t.Errorf("the column that has got originals takes fields. The status is %+v", status)
@@ -296,7 +297,7 @@ func TestAHistoryThatCannotGetOriginalsPassesItsChangeToItsSuccessor(t *testing.
 		s.restart()
 		s.loadNothing()
 
-		s.change(tablestream.Insert, "x\x00")
+		s.change(streamformat.Insert, "x\x00")
 		s.run()
 
 		if rows := m.read(t, "a"); len(rows) != 1 || rows[0]["_originals"] == "" {
@@ -316,8 +317,8 @@ func TestTheOnlyCopyOfATopicRenamesAColumnWithOriginalsInPlace(t *testing.T) {
 		put := func(value, key string) {
 			s.position++
 			row := connectapi.AppendString(connectapi.AppendString(nil, value), key)
-			c := tablestream.Change{Op: tablestream.Insert, Position: tablestream.Position{0, s.position}, Row: row}
-			s.send(tablestream.Header{Kind: tablestream.Changes}, tablestream.AppendChange(nil, &c))
+			c := streamformat.Change{Op: streamformat.Insert, Position: streamformat.Position{0, s.position}, Row: row}
+			s.send(streamformat.Header{Kind: streamformat.Changes}, streamformat.AppendChange(nil, &c))
 			s.run()
 		}
 		put("x\x00", "1")

@@ -9,8 +9,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/objstore/traffic"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // bucket is a lake whose commits take seven writes, and whose inspections three reads.
@@ -55,12 +55,12 @@ func newBucketPipeline(t *testing.T, tables, batchBytes int, rules string) *buck
 func (p *bucketPipeline) loadTables(count int) {
 	for i := range count {
 		p.tables = append(p.tables, fmt.Sprint("t", i))
-		p.mark(p.tables[i], 1, tablestream.RangeMark{Step: tablestream.StepBegin})
+		p.mark(p.tables[i], 1, streamformat.RangeMark{Step: streamformat.StepBegin})
 	}
 	p.run()
 	for _, name := range p.tables {
 		p.writeRange(name, 1, 0)
-		p.mark(name, 1, tablestream.RangeMark{Step: tablestream.StepEnd, Count: 1})
+		p.mark(name, 1, streamformat.RangeMark{Step: streamformat.StepEnd, Count: 1})
 	}
 	p.run()
 	p.run()
@@ -82,7 +82,7 @@ func (p *bucketPipeline) change(tables []string, span time.Duration) traffic.Usa
 
 func (p *bucketPipeline) sendBarrier(number int64) {
 	for _, name := range p.tables {
-		p.send(name, tablestream.Header{Kind: tablestream.Describe, Barrier: number, IsSettled: true}, nil)
+		p.send(name, streamformat.Header{Kind: streamformat.Describe, Barrier: number, IsSettled: true}, nil)
 	}
 	p.change(nil, 2*time.Second)
 }

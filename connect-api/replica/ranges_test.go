@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 var testConfig = replica.Config{IsEnabled: true, Owner: "test", TargetName: "target", Adopted: []string{"*"}}
@@ -35,12 +36,12 @@ type pipeline struct {
 	formerNames            map[string]string // of the tables that are renamed
 	earlierNames           []replica.Name    // of those tables
 	position               uint64
-	nextCommit             *tablestream.Commit // nil unless the target keeps transactions whole
+	nextCommit             *streamformat.Commit // nil unless the target keeps transactions whole
 	next, committed, seeks connectapi.Offsets
 
-	sourceRun  tablestream.Run
-	resumes    *tablestream.Resumption // for the next record
-	restoredAt int64                   // the offset at which each topic begins its second history; 0 if it has none
+	sourceRun  streamformat.Run
+	resumes    *streamformat.Resumption // for the next record
+	restoredAt int64                    // the offset at which each topic begins its second history; 0 if it has none
 
 	commitTimes map[uint64]int64 // by position
 
@@ -105,7 +106,7 @@ func (p *pipeline) restart() {
 	must(p.t, err)
 }
 
-func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
+func (p *pipeline) send(topic string, h streamformat.Header, data []byte) {
 	d := &tablestream.Definition{Name: replica.Name{Table: topic}, Epoch: "e", Key: p.key}
 	d.Columns = []tablestream.Column{{ID: "1", Name: p.column, Schema: tablestream.Schema{Schema: connectapi.Int64Schema}}}
 	d.Columns = append(d.Columns, p.further...)
@@ -114,16 +115,16 @@ func (p *pipeline) send(topic string, h tablestream.Header, data []byte) {
 	}
 	must(p.t, d.Seal())
 
-	h.Position, h.Millis = tablestream.Position{0, p.position, h.Position[2]}, time.Now().UnixMilli()
-	if h.Kind == tablestream.Changes {
+	h.Position, h.Millis = streamformat.Position{0, p.position, h.Position[2]}, time.Now().UnixMilli()
+	if h.Kind == streamformat.Changes {
 		h.Millis = p.commitMillis()
 	}
 	h.Run, h.Resumes, p.resumes = p.sourceRun, p.resumes, nil
 	if c := p.nextCommit; c != nil {
-		topic, h.Commit, c.Position = tablestream.TopicOf("p", d.Name), c.Number, h.Position
-		c.Tables = append(c.Tables, tablestream.CommittedTable{Name: d.Name, Position: h.Position, LosesChanges: h.LosesChanges()})
+		topic, h.Commit, c.Position = streamformat.TopicOf("p", d.Name), c.Number, h.Position
+		c.Tables = append(c.Tables, streamformat.CommittedTable{Name: d.Name, Position: h.Position, LosesChanges: h.LosesChanges()})
 	}
-	p.topics[topic] = append(p.topics[topic], (&tablestream.Record{Header: h, Definition: d, Data: data}).Append(nil))
+	p.topics[topic] = append(p.topics[topic], (&streamformat.Record{Header: h, Definition: d, Data: data}).Append(nil))
 }
 
 // commitMillis returns the time of the log's present position, which stays when the log is read again.
@@ -139,18 +140,18 @@ func (p *pipeline) commitMillis() int64 {
 
 func (p *pipeline) insert(topic string, id int64) {
 	p.position++
-	c := tablestream.Change{Op: tablestream.Insert, Position: tablestream.Position{0, p.position}}
+	c := streamformat.Change{Op: streamformat.Insert, Position: streamformat.Position{0, p.position}}
 	c.Row = connectapi.AppendInt(nil, id)
-	p.send(topic, tablestream.Header{Kind: tablestream.Changes}, tablestream.AppendChange(nil, &c))
+	p.send(topic, streamformat.Header{Kind: streamformat.Changes}, streamformat.AppendChange(nil, &c))
 }
 
-func (p *pipeline) mark(topic string, generation int64, m tablestream.RangeMark) {
+func (p *pipeline) mark(topic string, generation int64, m streamformat.RangeMark) {
 	targets := []string{testConfig.TargetName}
-	p.send(topic, tablestream.Header{Kind: tablestream.Describe, Generation: generation, Targets: targets, Ranges: &m}, nil)
+	p.send(topic, streamformat.Header{Kind: streamformat.Describe, Generation: generation, Targets: targets, Ranges: &m}, nil)
 }
 
 func (p *pipeline) beginLoad(topic string, generation int64) {
-	p.mark(topic, generation, tablestream.RangeMark{Step: tablestream.StepBegin})
+	p.mark(topic, generation, streamformat.RangeMark{Step: streamformat.StepBegin})
 	p.run()
 }
 
@@ -164,12 +165,12 @@ func (p *pipeline) writeRange(topic string, generation, id int64) {
 	receipt, err := c.Commit(ctx)
 	must(p.t, err)
 
-	receipts := map[string]tablestream.Receipt{testConfig.TargetName: receipt}
-	p.mark(topic, generation, tablestream.RangeMark{Step: tablestream.StepRanges, Ranges: []int64{0}, Receipts: receipts})
+	receipts := map[string]streamformat.Receipt{testConfig.TargetName: receipt}
+	p.mark(topic, generation, streamformat.RangeMark{Step: streamformat.StepRanges, Ranges: []int64{0}, Receipts: receipts})
 }
 
 func (p *pipeline) endLoad(topic string, generation int64) {
-	p.mark(topic, generation, tablestream.RangeMark{Step: tablestream.StepEnd, Count: 1})
+	p.mark(topic, generation, streamformat.RangeMark{Step: streamformat.StepEnd, Count: 1})
 	p.run()
 }
 
@@ -244,7 +245,7 @@ func TestAnIdleTableInALakeReportsBarriersWithoutACommit(t *testing.T) {
 
 		for barrier := int64(1); barrier <= 3; barrier++ {
 			p.restart()
-			p.send("a", tablestream.Header{Kind: tablestream.Describe, Barrier: barrier, IsSettled: true}, nil)
+			p.send("a", streamformat.Header{Kind: streamformat.Describe, Barrier: barrier, IsSettled: true}, nil)
 			p.run()
 			if got := p.statusOf("a"); got.Barrier != barrier || got.State != connectapi.TableStreaming {
 				t.Fatalf("after barrier %d the status is %+v", barrier, got)
@@ -283,7 +284,7 @@ func TestAnIdleTableInALakeCommitsTheOffsetsOfWhatItHasStored(t *testing.T) {
 
 		p.insert("a", 9)
 		p.column, p.position = "renamed", p.position+1
-		p.send("a", tablestream.Header{Kind: tablestream.Describe, IsSettled: true}, nil)
+		p.send("a", streamformat.Header{Kind: streamformat.Describe, IsSettled: true}, nil)
 		p.run()
 		check("a change and a new definition")
 	})

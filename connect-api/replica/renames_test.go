@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // newRenamedHistory returns a pipeline whose history has a table old, which is about to be renamed to new.
@@ -29,7 +29,7 @@ func TestATableIsRenamedAlthoughAnEarlierTaskHasSkippedItsRename(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, m := newRenamedHistory(t, "new")
 		p.position++
-		p.send("old", tablestream.Header{Kind: tablestream.Drop, MovedTo: "new"}, nil)
+		p.send("old", streamformat.Header{Kind: streamformat.Drop, MovedTo: "new"}, nil)
 		p.run()
 
 		p.config.Tables = nil
@@ -64,7 +64,7 @@ func TestAHistoryKeepsWaitingForARenameThatWasNotSkipped(t *testing.T) {
 		p.position = renamedAt - 2
 		p.insert("old", 2)
 		p.position++
-		p.send("old", tablestream.Header{Kind: tablestream.Drop, MovedTo: "new"}, nil)
+		p.send("old", streamformat.Header{Kind: streamformat.Drop, MovedTo: "new"}, nil)
 		for range 10 {
 			p.run()
 		}
@@ -99,13 +99,13 @@ func (h *renamedHistory) insert(id int64)    { h.present().insert(h.name(), id) 
 func (h *renamedHistory) rename(name string) {
 	from, to := h.present(), h.tasks[name]
 	from.position++
-	from.send(h.name(), tablestream.Header{Kind: tablestream.Drop, MovedTo: name}, nil)
+	from.send(h.name(), streamformat.Header{Kind: streamformat.Drop, MovedTo: name}, nil)
 
 	to.position, to.formerNames, to.earlierNames = from.position, map[string]string{name: h.name()}, nil
 	for _, earlier := range h.names[:len(h.names)-1] {
 		to.earlierNames = append(to.earlierNames, replica.Name{Table: earlier})
 	}
-	to.send(name, tablestream.Header{Kind: tablestream.Describe, Position: tablestream.Position{2: 1}}, nil)
+	to.send(name, streamformat.Header{Kind: streamformat.Describe, Position: streamformat.Position{2: 1}}, nil)
 	h.names = append(h.names, name)
 }
 

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Otherwise there would be no boundary before the next statement, at which MySQL commits whatever is written.
@@ -23,7 +23,7 @@ func testRepeatedDescription(t *testing.T, restarts int) {
 	m := newMemory(true)
 	m.traits.KeepsTransactions, m.commitFaults = true, rand.New(rand.NewPCG(1, 1))
 	p := newPipeline(t, newGroupingMemory(m))
-	p.nextCommit, p.position = &tablestream.Commit{Number: 1}, 1
+	p.nextCommit, p.position = &streamformat.Commit{Number: 1}, 1
 	p.sendEmptyLoad("altered")
 	p.sendEmptyLoad("other")
 	p.sendCommit()
@@ -33,7 +33,7 @@ func testRepeatedDescription(t *testing.T, restarts int) {
 	transactions := []func(clock uint64){
 		func(clock uint64) {
 			p.position++
-			p.send("altered", tablestream.Header{Kind: tablestream.Describe, Position: tablestream.Position{2: clock}}, nil)
+			p.send("altered", streamformat.Header{Kind: streamformat.Describe, Position: streamformat.Position{2: clock}}, nil)
 			p.insert("other", 1)
 		},
 		func(uint64) { p.insert("altered", 2) },
@@ -42,7 +42,7 @@ func testRepeatedDescription(t *testing.T, restarts int) {
 		send(1)
 	}
 
-	p.position, p.nextCommit = start, &tablestream.Commit{Number: 100, Previous: stored}
+	p.position, p.nextCommit = start, &streamformat.Commit{Number: 100, Previous: stored}
 	for range restarts - 1 { // a task begins with an empty commit, and this one gets no further
 		p.nextCommit.MayRepeat = true
 		p.sendCommit()
@@ -114,7 +114,7 @@ func (c earlyInvalid) run(t *testing.T) (invalidRows, otherRows int, _ tablestat
 	m := newMemory(true)
 	m.traits.KeepsTransactions, m.commitFaults = true, rand.New(&refused)
 	p := newPipeline(t, newGroupingMemory(m))
-	p.nextCommit, p.position = &tablestream.Commit{Number: 1}, 1
+	p.nextCommit, p.position = &streamformat.Commit{Number: 1}, 1
 	p.sendEmptyLoad("invalid")
 	p.sendEmptyLoad("other")
 	p.sendCommit()
@@ -137,8 +137,8 @@ func (c earlyInvalid) run(t *testing.T) (invalidRows, otherRows int, _ tablestat
 		}
 	}
 
-	p.position, p.nextCommit = start, &tablestream.Commit{Number: 100, Previous: stored, MayRepeat: true}
-	p.send("invalid", tablestream.Header{Kind: tablestream.Invalid, Position: tablestream.Position{2: 1}}, nil)
+	p.position, p.nextCommit = start, &streamformat.Commit{Number: 100, Previous: stored, MayRepeat: true}
+	p.send("invalid", streamformat.Header{Kind: streamformat.Invalid, Position: streamformat.Position{2: 1}}, nil)
 	p.sendCommit()
 	for i := range earlyTransactions {
 		p.position++

@@ -9,6 +9,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // backUp returns a function that takes topic a, its offset and the source back to where they are now.
@@ -20,7 +21,7 @@ func (p *pipeline) backUp() (restore func()) {
 		p.restart()
 		p.topics["a"], p.position, p.restoredAt = p.topics["a"][:end], position, end
 		p.committed[connectapi.TopicPartition{Topic: "a"}] = end - 1
-		p.sourceRun.ID, p.resumes = 100, &tablestream.Resumption{After: run, Position: tablestream.Position{0, position}}
+		p.sourceRun.ID, p.resumes = 100, &streamformat.Resumption{After: run, Position: streamformat.Position{0, position}}
 		p.restart()
 	}
 }
@@ -57,13 +58,13 @@ func TestAfterARestoreATableSkipsOnlyWhatItProvablyHas(t *testing.T) {
 			p.insertAll(3)
 		}, "r1 c2 c3 c9 t* r8"},
 		"an unseen run":     {nil, func(p *pipeline) { p.resumes.After = 99 }, "r1 c2 c9 t* r8"},
-		"a released source": {nil, func(p *pipeline) { p.sourceRun, p.resumes = tablestream.Run{}, nil }, "r1 c2 c9 t* r8"},
+		"a released source": {nil, func(p *pipeline) { p.sourceRun, p.resumes = streamformat.Run{}, nil }, "r1 c2 c9 t* r8"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := loadingMemory{newMemory(true)}
 				p := newHistory(t, m)
-				p.sourceRun = tablestream.Run{ID: 1, Log: "log"}
+				p.sourceRun = streamformat.Run{ID: 1, Log: "log"}
 				p.load("a", 1, 1)
 				p.insertAll(2)
 				restore := p.backUp()
@@ -71,9 +72,9 @@ func TestAfterARestoreATableSkipsOnlyWhatItProvablyHas(t *testing.T) {
 
 				restore()
 				c.replay(p)
-				p.send("a", tablestream.Header{Kind: tablestream.Describe, IsCaughtUp: true}, nil)
+				p.send("a", streamformat.Header{Kind: streamformat.Describe, IsCaughtUp: true}, nil)
 				p.insertAll(9)
-				p.send("a", tablestream.Header{Kind: tablestream.Describe, IsCaughtUp: true}, nil)
+				p.send("a", streamformat.Header{Kind: streamformat.Describe, IsCaughtUp: true}, nil)
 				if p.run(); p.statusOf("a").NeedsLoad {
 					p.load("a", 2, 8)
 				}
@@ -87,7 +88,7 @@ func TestAfterARestoreATableSkipsOnlyWhatItProvablyHas(t *testing.T) {
 }
 
 func (p *pipeline) catchUp(topic string) {
-	p.send(topic, tablestream.Header{Kind: tablestream.Describe, IsCaughtUp: true}, nil)
+	p.send(topic, streamformat.Header{Kind: streamformat.Describe, IsCaughtUp: true}, nil)
 }
 
 // alter gives table a further columns, each as "ID NAME" or "ID NAME FILL".
@@ -103,7 +104,7 @@ func (p *pipeline) alter(columns ...string) {
 	}
 
 	p.position++
-	p.send("a", tablestream.Header{Kind: tablestream.Describe}, nil)
+	p.send("a", streamformat.Header{Kind: streamformat.Describe}, nil)
 	p.run()
 	p.restart()
 }
@@ -126,7 +127,7 @@ func TestAfterARestoreAnIdleTableIsResyncedUnlessItsSchemaChangesAreRepeated(t *
 				m := loadingMemory{newMemory(true)}
 				m.traits.FillsColumns = true
 				p := newPipeline(t, m)
-				p.sourceRun = tablestream.Run{ID: 1, Log: "log"}
+				p.sourceRun = streamformat.Run{ID: 1, Log: "log"}
 				p.load("a", 1, 1)
 				p.alter("2 pin")
 				p.position++
@@ -157,7 +158,7 @@ func TestAHistorySkipsTheRestOfALoadThatWasUnderWayAtTheBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := loadingMemory{newMemory(true)}
 		p := newHistory(t, m)
-		p.sourceRun = tablestream.Run{ID: 1, Log: "log"}
+		p.sourceRun = streamformat.Run{ID: 1, Log: "log"}
 		p.beginLoad("a", 1)
 		restore := p.backUp()
 		p.writeRange("a", 1, 1)
@@ -165,7 +166,7 @@ func TestAHistorySkipsTheRestOfALoadThatWasUnderWayAtTheBackup(t *testing.T) {
 		p.insertAll(2, 3)
 
 		restore()
-		p.mark("a", 1, tablestream.RangeMark{Step: tablestream.StepResume, Task: 7})
+		p.mark("a", 1, streamformat.RangeMark{Step: streamformat.StepResume, Task: 7})
 		p.insertAll(2, 3, 4)
 		p.catchUp("a")
 		p.run()
@@ -183,7 +184,7 @@ func TestWholeTransactionsGoOnAfterARestoreIntoALogWithLowerPositions(t *testing
 				m := newMemory(true)
 				m.traits.KeepsTransactions, m.commitFaults = true, rand.New(rand.NewPCG(1, 1))
 				p := newPipeline(t, newGroupingMemory(m))
-				p.nextCommit, p.position, p.sourceRun = &tablestream.Commit{Number: 1}, 1, tablestream.Run{ID: 1, Log: "log"}
+				p.nextCommit, p.position, p.sourceRun = &streamformat.Commit{Number: 1}, 1, streamformat.Run{ID: 1, Log: "log"}
 				commit := func() {
 					p.sendCommit()
 					p.run()
@@ -195,7 +196,7 @@ func TestWholeTransactionsGoOnAfterARestoreIntoALogWithLowerPositions(t *testing
 					commit()
 				}
 
-				topic := tablestream.TopicOf("p", replica.Name{Table: "a"})
+				topic := streamformat.TopicOf("p", replica.Name{Table: "a"})
 				end, position := int64(len(p.topics[topic])), p.position
 				p.position += 1000
 				p.insert("a", 2)
@@ -204,10 +205,10 @@ func TestWholeTransactionsGoOnAfterARestoreIntoALogWithLowerPositions(t *testing
 
 				p.topics[topic], p.position, p.restoredAt = p.topics[topic][:end], position, end
 				p.committed[connectapi.TopicPartition{Topic: topic}] = end - reread
-				p.sourceRun = tablestream.Run{ID: 100, Log: "other"}
+				p.sourceRun = streamformat.Run{ID: 100, Log: "other"}
 				p.restart()
 				p.insert("a", 3)
-				p.resumes = &tablestream.Resumption{After: 1, Position: tablestream.Position{0, position}}
+				p.resumes = &streamformat.Resumption{After: 1, Position: streamformat.Position{0, position}}
 				p.insert("b", 3)
 				commit()
 				p.catchUp("a")
@@ -236,7 +237,7 @@ func TestATablePausesIfABackupHasOtherRules(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := newPipeline(t, loadingMemory{newMemory(true)})
 				if c.present != "" {
-					p.sourceRun = tablestream.Run{ID: 1, Log: c.log, Rules: c.present}
+					p.sourceRun = streamformat.Run{ID: 1, Log: c.log, Rules: c.present}
 				}
 				p.load("a", 1, 1)
 				restore := p.backUp()

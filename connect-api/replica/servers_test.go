@@ -11,6 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // revertingLake can go back to the moments around its last alteration, as if the task had been killed then.
@@ -51,7 +52,7 @@ func testKillWhileAColumnIsDropped(t *testing.T, moment string) {
 	p := newPipeline(t, lake)
 	runTo := func(barrier int64) {
 		p.restart()
-		p.send(topic, tablestream.Header{Kind: tablestream.Describe, Barrier: barrier, IsSettled: true}, nil)
+		p.send(topic, streamformat.Header{Kind: streamformat.Describe, Barrier: barrier, IsSettled: true}, nil)
 		p.run()
 		if got := p.statusOf(topic); got.Barrier != barrier || got.State != connectapi.TableStreaming {
 			t.Fatalf("after barrier %d the status is %+v", barrier, got)
@@ -62,11 +63,11 @@ func testKillWhileAColumnIsDropped(t *testing.T, moment string) {
 	p.further = []tablestream.Column{{ID: "2", Name: "note", Schema: tablestream.Schema{Schema: connectapi.OptionalStringSchema}}}
 	p.restart()
 	p.beginLoad(topic, 1)
-	p.mark(topic, 1, tablestream.RangeMark{Step: tablestream.StepEnd})
+	p.mark(topic, 1, streamformat.RangeMark{Step: streamformat.StepEnd})
 	p.run()
 
 	p.further = nil
-	p.send(topic, tablestream.Header{Kind: tablestream.Describe}, nil)
+	p.send(topic, streamformat.Header{Kind: streamformat.Describe}, nil)
 	p.run()
 	p.restart()
 	lake.reverts[moment]()

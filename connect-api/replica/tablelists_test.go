@@ -7,6 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // newListingPipeline returns a pipeline whose target keeps transactions whole, and takes only the table listed.
@@ -14,7 +15,7 @@ func newListingPipeline(t *testing.T) (*pipeline, *memory) {
 	m := newMemory(true)
 	m.traits.KeepsTransactions, m.commitFaults = true, rand.New(rand.NewPCG(1, 1))
 	p := newPipeline(t, newGroupingMemory(m))
-	p.nextCommit, p.position, p.config.Tables = &tablestream.Commit{Number: 1}, 1, []string{"listed"}
+	p.nextCommit, p.position, p.config.Tables = &streamformat.Commit{Number: 1}, 1, []string{"listed"}
 	p.restart()
 
 	p.sendEmptyLoad("listed")
@@ -28,7 +29,7 @@ func newListingPipeline(t *testing.T) (*pipeline, *memory) {
 func TestALongerListOfTablesDoesNotWaitForRecordsThatWereIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, m := newListingPipeline(t)
-		listed := tablestream.TopicOf("p", tablestream.Name{Table: "listed"})
+		listed := streamformat.TopicOf("p", tablestream.Name{Table: "listed"})
 		p.insert("other", 1)
 		p.run()
 
@@ -48,7 +49,7 @@ func TestALongerListOfTablesDoesNotWaitForRecordsThatWereIgnored(t *testing.T) {
 func TestTheOffsetOfAnIgnoredTableFollowsTheCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, _ := newListingPipeline(t)
-		other := connectapi.TopicPartition{Topic: tablestream.TopicOf("p", tablestream.Name{Table: "other"})}
+		other := connectapi.TopicPartition{Topic: streamformat.TopicOf("p", tablestream.Name{Table: "other"})}
 
 		for id := range int64(10) { // one record is always ahead of the commits
 			p.sendCommit()

@@ -17,6 +17,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 func newHistory(t *testing.T, target replica.Target) *pipeline {
@@ -40,7 +42,7 @@ func eventsOf(rows []replicatest.Row) string {
 
 func (p *pipeline) gapWarning() string {
 	for _, c := range p.report().Conditions {
-		if c.Code == tablestream.CodeChangesMissing && c.Severity == connectapi.SeverityDataLoss {
+		if c.Code == streamspec.CodeChangesMissing && c.Severity == connectapi.SeverityDataLoss {
 			return c.Message
 		}
 	}
@@ -49,12 +51,12 @@ func (p *pipeline) gapWarning() string {
 
 func TestAHistoryMarksAGapOnlyWhereChangesAreMissing(t *testing.T) {
 	for name, c := range map[string]struct {
-		header tablestream.Header
+		header streamformat.Header
 		want   string
 	}{
-		"a released source": {tablestream.Header{Kind: tablestream.Invalid, Reason: "why"}, "r1 t* r2"},
-		"a lost log":        {tablestream.Header{Kind: tablestream.Describe, FollowsGap: true, Reason: "why"}, "r1 t* r2"},
-		"a rewrite":         {tablestream.Header{Kind: tablestream.Invalid, IsRewrite: true, Reason: "why"}, "r1 t r2"},
+		"a released source": {streamformat.Header{Kind: streamformat.Invalid, Reason: "why"}, "r1 t* r2"},
+		"a lost log":        {streamformat.Header{Kind: streamformat.Describe, FollowsGap: true, Reason: "why"}, "r1 t* r2"},
+		"a rewrite":         {streamformat.Header{Kind: streamformat.Invalid, IsRewrite: true, Reason: "why"}, "r1 t r2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -106,7 +108,7 @@ func TestWaitingChangesLackAColumnThatIsHiddenSince(t *testing.T) {
 				p.load("a", 1, 1)
 
 				p.insert("a", 2)
-				hiding, err := json.Marshal(tablestream.Hiding{ID: "new", Rules: []tablestream.Rule{
+				hiding, err := json.Marshal(streamspec.Hiding{ID: "new", Rules: []streamspec.Rule{
 					{Match: "b"}, {Match: "a", Mask: map[string]string{"ID": "hash"}},
 				}})
 				must(t, err)
@@ -130,31 +132,31 @@ func TestAColumnThatWaitingChangesHaveLostNeedsALoadUnlessItIsDropped(t *testing
 			m.traits.ErasesColumns = true
 			p := newPipeline(t, m)
 			p.load("a", 1, 1)
-			send := func(h tablestream.Header, epoch string, columns ...string) {
+			send := func(h streamformat.Header, epoch string, columns ...string) {
 				d := &tablestream.Definition{Name: replica.Name{Table: "a"}, Epoch: epoch, Key: p.key}
 				p.position++
-				c := tablestream.Change{Op: tablestream.Insert, Position: tablestream.Position{0, p.position}}
+				c := streamformat.Change{Op: streamformat.Insert, Position: streamformat.Position{0, p.position}}
 				for i, name := range columns {
 					schema := tablestream.Schema{Schema: connectapi.Int64Schema}
 					d.Columns = append(d.Columns, tablestream.Column{ID: fmt.Sprint(i + 1), Name: name, Schema: schema})
 					c.Row = connectapi.AppendInt(c.Row, int64(p.position)+1)
 				}
 				must(t, d.Seal())
-				h.Kind = tablestream.Changes
-				r := tablestream.Record{Header: h, Definition: d, Data: tablestream.AppendChange(nil, &c)}
+				h.Kind = streamformat.Changes
+				r := streamformat.Record{Header: h, Definition: d, Data: streamformat.AppendChange(nil, &c)}
 				p.topics["a"] = append(p.topics["a"], r.Append(nil))
 				p.run()
 			}
 
 			p.config.Hiding = `{"id": "new", "rules": [{"match": "a", "exclude": ["pin"]}]}`
 			p.restart()
-			send(tablestream.Header{}, "e", "id", "pin")
+			send(streamformat.Header{}, "e", "id", "pin")
 			if isDropped {
-				send(tablestream.Header{HidingID: "new", BaseEpoch: "e"}, "without", "id")
+				send(streamformat.Header{HidingID: "new", BaseEpoch: "e"}, "without", "id")
 			} else { // the user has undone the edit before the source has got it
 				p.config.Hiding = ""
 				p.restart()
-				send(tablestream.Header{}, "e", "id", "pin")
+				send(streamformat.Header{}, "e", "id", "pin")
 			}
 
 			if status := p.statusOf("a"); status.NeedsLoad == isDropped || isDropped && len(m.read(t, "a")) != 3 {
@@ -189,7 +191,7 @@ func TestARefusedSwapIsTriedAgainWithoutAnotherLoad(t *testing.T) {
 			p.load("a", 2, 8)
 			p.insert("a", 9)
 			p.restart()
-			p.send("a", tablestream.Header{Kind: tablestream.Describe, IsSettled: true}, nil)
+			p.send("a", streamformat.Header{Kind: streamformat.Describe, IsSettled: true}, nil)
 			p.run()
 			if got := p.statusOf("a"); got.State != connectapi.TableFailed || got.NeedsLoad || !strings.Contains(got.Cause, "constraint") {
 				t.Errorf("while the swap is refused, the status is %+v", got)
@@ -198,7 +200,7 @@ func TestARefusedSwapIsTriedAgainWithoutAnotherLoad(t *testing.T) {
 			*m.refused = "none"
 			time.Sleep(time.Minute)
 			p.run()
-			p.send("a", tablestream.Header{Kind: tablestream.Describe, IsSettled: true}, nil)
+			p.send("a", streamformat.Header{Kind: streamformat.Describe, IsSettled: true}, nil)
 			p.run()
 			if rows, got := m.read(t, "a"), p.statusOf("a"); len(rows) != 2 || got.State != connectapi.TableStreaming {
 				t.Errorf("the table has %v, and the status %+v", rows, got)
@@ -213,7 +215,7 @@ func TestARangeThatIsRepeatedInPartLosesNoRowOfAHistory(t *testing.T) {
 		p := newHistory(t, m)
 		p.beginLoad("a", 1)
 		p.writeRange("a", 1, 7)
-		p.mark("a", 1, tablestream.RangeMark{Step: tablestream.StepResume, Task: 5})
+		p.mark("a", 1, streamformat.RangeMark{Step: streamformat.StepResume, Task: 5})
 
 		// The restarted source hands the range out again, and its first row is another one by now.
 		writer := load.WriterClient{Session: replica.NewSession(p.config, p.target)}
@@ -238,7 +240,7 @@ func TestTheGapOfADroppedTableIsMarkedAndEnds(t *testing.T) {
 		p := newHistory(t, m)
 		p.load("a", 1, 1)
 
-		for _, header := range []tablestream.Header{{Kind: tablestream.Invalid, Reason: "why"}, {Kind: tablestream.Drop}} {
+		for _, header := range []streamformat.Header{{Kind: streamformat.Invalid, Reason: "why"}, {Kind: streamformat.Drop}} {
 			p.position++
 			p.send("a", header, nil)
 		}
@@ -249,7 +251,7 @@ func TestTheGapOfADroppedTableIsMarkedAndEnds(t *testing.T) {
 
 		p.restart()
 		p.position++
-		p.send("a", tablestream.Header{Kind: tablestream.Drop, Barrier: 1}, nil)
+		p.send("a", streamformat.Header{Kind: streamformat.Drop, Barrier: 1}, nil)
 		p.run()
 		if warning := p.gapWarning(); warning != "" {
 			t.Errorf("a new task warns again: %s", warning)
@@ -270,10 +272,10 @@ func TestATableWithPastRowsIgnoresAProvisionalDefinition(t *testing.T) {
 			keyless := &tablestream.Definition{Name: replica.Name{Table: "a"}, Epoch: "e", IsProvisional: true}
 			keyless.Columns = []tablestream.Column{{ID: "1", Name: "other", Schema: tablestream.Schema{Schema: connectapi.Int64Schema}}}
 			must(t, keyless.Seal())
-			for _, h := range []tablestream.Header{{Kind: tablestream.Invalid}, {Kind: tablestream.Describe, Barrier: 7}} {
+			for _, h := range []streamformat.Header{{Kind: streamformat.Invalid}, {Kind: streamformat.Describe, Barrier: 7}} {
 				p.position++
-				h.Position = tablestream.Position{0, p.position}
-				p.topics["a"] = append(p.topics["a"], (&tablestream.Record{Header: h, Definition: keyless}).Append(nil))
+				h.Position = streamformat.Position{0, p.position}
+				p.topics["a"] = append(p.topics["a"], (&streamformat.Record{Header: h, Definition: keyless}).Append(nil))
 			}
 			p.run()
 

@@ -1,9 +1,6 @@
-// Package tablescan is how a worker reads the current rows of a replicated table at its source and in a target, and has rows
-// sent again. Package cdc serves its requests for sources, and package replica for sinks. The worker uses a [Client].
-// docs/internals/formats/table-scan.md has the bytes.
-//
-// The operations for plans, previews and cutovers remain for programs that use them. Penstock makes those requests through package
-// internal/pipeline/calls, with the same bytes.
+// Package tablescan has the form in which a source and a target show their current rows, so that Penstock can verify and repair a
+// replica. A target fills a [Row] for each row that a [Filter] may accept. The package also has what plugins report of their
+// catalogs, such as a [Size] or a [Sequence], and the [Problem]s with which they refuse a read.
 //
 // # Canonical texts
 //

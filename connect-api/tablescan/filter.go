@@ -2,7 +2,6 @@ package tablescan
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -33,16 +32,16 @@ type Filter struct {
 	avoidsLookups bool
 }
 
-// Filter returns the filter for a match of the request, which may be nil.
-func (r *Request) Filter(d *tablestream.Definition, m *Match) (f *Filter, err error) {
+// NewFilter returns the filter for a match, which may be nil.
+func NewFilter(d *tablestream.Definition, m *Match) (f *Filter, err error) {
 	if m == nil {
 		return nil, nil
 	}
 
 	f = &Filter{definition: d, columns: d.Key, values: make(map[Tuple]bool, len(m.Values))}
-	f.plain, f.avoidsLookups = plainTypesOf(d), r.AvoidsLookups
+	f.plain = plainTypesOf(d)
 	if len(m.Columns) > 0 {
-		f.columns, err = indexesOf(d, m.Columns)
+		f.columns, err = d.IndexesOf(m.Columns)
 	}
 	if m.IgnoresCase {
 		f.folded = make(map[Tuple]bool, len(m.Values))
@@ -55,16 +54,8 @@ func (r *Request) Filter(d *tablestream.Definition, m *Match) (f *Filter, err er
 	return f, err
 }
 
-func indexesOf(d *tablestream.Definition, names []string) (indexes []int, err error) {
-	for _, name := range names {
-		i := slices.IndexFunc(d.Columns, func(c tablestream.Column) bool { return c.Name == name })
-		if i < 0 {
-			return nil, fmt.Errorf("table %s has no replicated column %.100q", d.Name, name)
-		}
-		indexes = append(indexes, i)
-	}
-	return indexes, nil
-}
+// AvoidLookups makes [Filter.Lookup] return nil. It is for a database that has not found a row which it has.
+func (f *Filter) AvoidLookups() { f.avoidsLookups = true }
 
 // Accepts reports whether a row with all columns matches.
 func (f *Filter) Accepts(row *Row) bool {

@@ -8,9 +8,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/polling"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Connector is a [connectapi.Connector] for a [Source]. Config has the source's own settings, as described at
@@ -37,8 +37,8 @@ type Connector[Config any] struct {
 // engineKeys are the settings of package cdc that apply to all sources. Pipelines set most of them.
 var engineKeys = []string{
 	"table.exclude.list",
-	"topic.prefix", tablestream.EnabledKey, tablestream.RulesKey, tablestream.SecretKey, tablestream.SecretCheckKey,
-	tablestream.RulesVersionKey, tablestream.HidingIDKey, tablestream.LoadsKey, tablestream.NamespaceKey, "replica.max.row.bytes",
+	"topic.prefix", streamspec.EnabledKey, streamspec.RulesKey, streamspec.SecretKey, streamspec.SecretCheckKey,
+	streamspec.RulesVersionKey, streamspec.HidingIDKey, streamspec.LoadsKey, streamspec.NamespaceKey, "replica.max.row.bytes",
 }
 
 // Definition implements [connectapi.Connector].
@@ -148,7 +148,7 @@ func (c Connector[Config]) configure(own *connectapi.ConfigDef, values map[strin
 		return nil, err
 	}
 	if !ofEngine.IsReplica {
-		return nil, connectapi.ConfigErrorf(tablestream.EnabledKey,
+		return nil, connectapi.ConfigErrorf(streamspec.EnabledKey,
 			"%s only runs as the source of a pipeline; use penstock sync", c.Name)
 	}
 

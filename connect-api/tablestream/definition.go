@@ -1,6 +1,7 @@
 package tablestream
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
@@ -18,20 +19,6 @@ import (
 	"github.com/penstockio/penstock/internal/plugin/connectpb"
 	"github.com/penstockio/penstock/internal/plugin/wire"
 )
-
-// Name names a table. Its namespace is a database in MySQL, and a schema in PostgreSQL.
-type Name struct {
-	Namespace string `json:"namespace,omitempty"`
-	Table     string `json:"table"`
-}
-
-// String returns the name with a dot after its namespace, if it has one.
-func (n Name) String() string {
-	if n.Namespace == "" {
-		return n.Table
-	}
-	return n.Namespace + "." + n.Table
-}
 
 // Column is a column of a table, after the rules were applied.
 type Column struct {
@@ -261,11 +248,39 @@ func (d *Definition) Seal() (err error) {
 	return err
 }
 
+// DecodeDefinition is the reverse of [Definition.Encoded]. The result is sealed.
+func DecodeDefinition(encoded []byte) (*Definition, error) {
+	d := &Definition{}
+	if err := json.Unmarshal(encoded, d); err != nil {
+		return nil, fmt.Errorf("reading the record's table: %w", err)
+	}
+	if err := d.Seal(); err != nil {
+		return nil, err
+	}
+	d.encoded = bytes.Clone(encoded) // another release may have written other members
+	return d, nil
+}
+
 // RowSchema returns the struct of all columns.
 func (d *Definition) RowSchema() *connectapi.Schema { return d.row }
 
 // KeySchema returns the struct of the key's columns, in the order of Key.
 func (d *Definition) KeySchema() *connectapi.Schema { return d.key }
 
+// Encoded returns the JSON that Seal has made. The caller must not change it.
+func (d *Definition) Encoded() []byte { return d.encoded }
+
 // Size returns how many bytes the definition takes in each record.
 func (d *Definition) Size() int { return len(d.encoded) }
+
+// IndexesOf returns the indexes of the columns with some names.
+func (d *Definition) IndexesOf(names []string) (indexes []int, err error) {
+	for _, name := range names {
+		i := slices.IndexFunc(d.Columns, func(c Column) bool { return c.Name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("table %s has no replicated column %.100q", d.Name, name)
+		}
+		indexes = append(indexes, i)
+	}
+	return indexes, nil
+}

@@ -1,8 +1,6 @@
 package tablestream
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -15,33 +13,8 @@ import (
 // vector null, and puts the text into the digest. Before a sink gets the row, the worker fills in the vector, and replaces the text by
 // the hash of the text and a checksum of the vector. So a target has all that is needed to verify a vector without the model.
 
-// ModelsKey is the setting of a source that has a JSON object with a [Model] for each name.
-const ModelsKey = "replica.models"
-
-// ModelKeyPattern matches the settings of a source with the URL and the API key of a model. Only the worker uses them.
-const ModelKeyPattern = `replica\.model\.[\w-]+\.(url|api\.key)`
-
 // DigestSuffix follows the name of a vector in the name of its digest column.
 const DigestSuffix = "_digest"
-
-// VectorRule says how a vector is made. It has the name of a model, and an expression of CEL over the replicated row.
-type VectorRule = struct {
-	Model string `json:"model"`
-	Text  string `json:"text"`
-}
-
-// Model is what the vectors of a text depend on.
-type Model struct {
-	Name          string `json:"model"` // by which its server knows it
-	Dimensions    int    `json:"dimensions"`
-	MaxCharacters int    `json:"max_characters"` // to which a longer text is shortened
-}
-
-// ID returns a text that is equal for two models which give a text the same vector.
-func (m Model) ID() string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%d %s", m.Dimensions, m.Name))
-	return hex.EncodeToString(sum[:8])
-}
 
 // Vector describes an embedding of a table.
 type Vector struct {
@@ -63,22 +36,8 @@ func (d *Definition) VectorBytes() (size int) {
 	return size
 }
 
-// NeedsVectors reports whether a value is a record with data whose table has vectors. It is much faster than [Decode].
-func NeedsVectors(value []byte) bool {
-	rest, isKnown := cutMagic(value)
-	in := connectapi.NewReader(rest)
-	_, definition := in.Bytes(), in.Bytes()
-	return isKnown && in.Err() == nil && in.Len() > 0 && bytes.Contains(definition, []byte(`"vectors":[`))
-}
-
 // TextHash identifies a text together with a model.
 type TextHash [16]byte
-
-// HashText returns the hash of a text for the model with an ID.
-func HashText(modelID, text string) TextHash {
-	sum := sha256.Sum256([]byte(modelID + "\x00" + text))
-	return TextHash(sum[:len(TextHash{})])
-}
 
 // TextState says whether a row has a text for a vector.
 type TextState byte
@@ -149,18 +108,6 @@ func (d *Definition) ReadVectorTexts(in *connectapi.Reader) (fields []byte, text
 		t.Text = string(digest[textStart:])
 	}
 	return fields, texts, in.Err()
-}
-
-// AppendVector appends the fields of a vector and its digest as a sink gets them. The vector consists of little-endian floats, and
-// must not have -0, which some targets store as 0. It is empty if the model has refused the text.
-func AppendVector(dst []byte, hash TextHash, vector []byte) []byte {
-	if len(vector) == 0 {
-		dst = connectapi.AppendNull(dst)
-	} else {
-		dst = connectapi.AppendBlock(connectapi.AppendNotNull(dst), len(vector)/4)
-		dst = connectapi.AppendEnd(append(dst, vector...))
-	}
-	return connectapi.AppendString(connectapi.AppendNotNull(dst), hex.EncodeToString(hash[:])+VectorChecksum(vector))
 }
 
 // VectorChecksum returns the end of a digest, which follows the hash of the text.

@@ -13,18 +13,6 @@ import (
 // value that it does not hold, the source also sends the server's own form, called its original. A target that can store
 // the original does so. Any other target stores the field, and keeps the original in the column _originals.
 
-// OriginalsKey is the setting of a source that makes it send originals. A pipeline sets it if all its plugins know them.
-const OriginalsKey = "replica.originals"
-
-// AllowReplacedKey is the setting of a sink that lets it replace values in the tables which can't get the column _originals.
-const AllowReplacedKey = "replica.allow.replaced"
-
-// The codes of a sink's conditions about a table whose cells do not hold some values.
-const (
-	CodeValuesInOriginals = "values-in-originals" // information: its rows keep those values
-	CodeReplacedAsAllowed = "replaced-as-allowed" // a warning: it replaces them because of [AllowReplacedKey]
-)
-
 // The forms of originals. No cell takes an original without a form.
 const (
 	// PostgreSQLValue is the text that PostgreSQL prints. The type that the column's schema calls for reads it too.

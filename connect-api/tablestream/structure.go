@@ -1,9 +1,6 @@
 package tablestream
 
-import (
-	"encoding/json"
-	"fmt"
-)
+import "encoding/json"
 
 // The dialects in which the SQL of a [Structure] is written.
 const (
@@ -210,17 +207,4 @@ func (s *Structure) Omit(object, reason string) {
 func (s *Structure) Encode() []byte {
 	data, _ := json.Marshal(s) // strings and numbers always can be
 	return data
-}
-
-// Structure returns the structure that a record has, or nil.
-func (r *Record) Structure() (*Structure, error) {
-	if r.Kind != Describe && r.Kind != LoadBegin || len(r.Data) == 0 {
-		return nil, nil
-	}
-
-	var s Structure
-	if err := json.Unmarshal(r.Data, &s); err != nil {
-		return nil, fmt.Errorf("reading the full schema in a record: %w", err)
-	}
-	return &s, nil
 }

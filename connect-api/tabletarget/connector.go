@@ -9,7 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Connector is a [connectapi.Connector] for a [Target]. Config has the target's own settings, as described at
@@ -92,7 +92,7 @@ func (o opener[Config]) open(ctx context.Context, raw connectapi.RawConfig) (cfg
 		return cfg, nil, err
 	}
 	if !cfg.IsEnabled {
-		return cfg, nil, connectapi.ConfigErrorf(tablestream.EnabledKey,
+		return cfg, nil, connectapi.ConfigErrorf(streamspec.EnabledKey,
 			"%s only runs as the target of a pipeline; use penstock sync", o.connector.Name)
 	}
 

@@ -5,10 +5,10 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/searchtarget"
 	"github.com/penstockio/penstock/connectors/internal/gctune"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // endpoint returns how a pipeline configures the sink for the URLs with a protocol.
@@ -40,7 +40,7 @@ func targetOptions(set *config.Settings) searchtarget.Options {
 		BulkItems:     int(set.BatchSize),
 		BulkBytes:     int(set.BulkBytes),
 		InFlight:      int(set.InFlight),
-		HasFullSchema: set.ReplicaSchema == tablestream.FullSchema,
+		HasFullSchema: set.ReplicaSchema == streamspec.FullSchema,
 	}
 }
 

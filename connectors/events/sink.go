@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
 )
 
@@ -56,7 +57,7 @@ var Sink = connectapi.Sink[Config]{
 	},
 	OpenScanner: func(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 		spec, err := eventspec.Parse(cfg.Spec)
-		router := calls.Router{calls.Reads: calls.OfReads(refuseReads)}
+		router := calls.Router{calls.Reads: reads.Handler(refuseReads).Serve}
 		plans.OfTarget.Handle(router, planner{spec, cfg.Tables}.plan)
 		return router, err
 	},
@@ -68,12 +69,12 @@ type planner struct {
 	patterns []string
 }
 
-func refuseReads(context.Context, *tablescan.Request, *tablescan.Output) (tablescan.Result, error) {
-	return tablescan.Result{}, fmt.Errorf("%w: the target gets change events, and has no rows to read", tablescan.ErrNoRows)
+func refuseReads(context.Context, *reads.Request, *reads.Output) (reads.Result, error) {
+	return reads.Result{}, fmt.Errorf("%w: the target gets change events, and has no rows to read", tablescan.ErrNoRows)
 }
 
 func (p planner) plan(_ context.Context, r plans.Request) (plans.Target, error) {
-	replicas, tableOf := map[string]tablescan.PlannedReplica{}, map[string]tablestream.Name{}
+	replicas, tableOf := map[string]plans.PlannedReplica{}, map[string]tablestream.Name{}
 	for _, stream := range r.Plan.Streams {
 		d := stream.Definition
 		matches := func(pattern string) bool { return tablestream.Matches(pattern, d.Name) }
@@ -81,10 +82,10 @@ func (p planner) plan(_ context.Context, r plans.Request) (plans.Target, error) 
 			continue
 		}
 
-		planned := tablescan.PlannedReplica{Table: p.spec.NameOf(d.Name), Action: tablescan.ActionCreate}
+		planned := plans.PlannedReplica{Table: p.spec.NameOf(d.Name), Action: plans.ActionCreate}
 		planned.Cause = "its events go to the topic " + planned.Table
 		if other, isTaken := tableOf[planned.Table]; isTaken {
-			planned.Action, planned.Cause = tablescan.ActionPause, p.spec.SharedTopicError(other).Error()
+			planned.Action, planned.Cause = plans.ActionPause, p.spec.SharedTopicError(other).Error()
 		}
 		replicas[stream.Topic], tableOf[planned.Table] = planned, d.Name
 	}

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/pipeline/topicreader/topictables"
 )
 
@@ -32,7 +32,7 @@ var Source = connectapi.Source[topicspec.Config]{
 				},
 			}},
 			Changes:   &connectapi.ChangeStream{TopicPrefix: connectapi.Derived{"{topic.prefix}"}, SignalTopic: signalTopic},
-			OwnTopics: []connectapi.Derived{signalTopic, {"{topic.prefix}" + tablestream.StateTopicSuffix}},
+			OwnTopics: []connectapi.Derived{signalTopic, {"{topic.prefix}" + streamformat.StateTopicSuffix}},
 		},
 	},
 	Tasks: connectapi.OneTask[topicspec.Config],

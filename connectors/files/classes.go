@@ -7,8 +7,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/filereader"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/sftpclient"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // class is what the name of a Java class means besides this connector.
@@ -74,7 +74,7 @@ func classOf(given string) class {
 }
 
 var otherKeys = slices.Concat(sftpclient.OtherKeys, []connectapi.OtherKey{
-	{Pattern: tablestream.ModelKeyPattern},
+	{Pattern: streamspec.ModelKeyPattern},
 	{
 		Pattern: `native\.start\.key|file\.name\.template|aws\.s3\.prefix\.template`,
 		Refused: "choose the files with aws.s3.prefix and input.file.pattern, and name the topic in topic",

@@ -12,8 +12,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -25,8 +25,8 @@ func TestTheSettingForLoadsIsDeclared(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if _, isDeclared := definition.Key(tablestream.LoadsKey); !isDeclared {
-		t.Errorf("the source loads in ranges, but does not declare %s", tablestream.LoadsKey)
+	if _, isDeclared := definition.Key(streamspec.LoadsKey); !isDeclared {
+		t.Errorf("the source loads in ranges, but does not declare %s", streamspec.LoadsKey)
 	}
 }
 

@@ -22,7 +22,7 @@ import (
 	"github.com/xuri/excelize/v2"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
@@ -164,8 +164,8 @@ func (s *tableSource) store(batch *connectapi.Batch, catalog *connectapi.Catalog
 }
 
 func (s *tableSource) countInserts(value []byte) {
-	record, err := tablestream.Decode(value, nil)
-	if must(s.t, err); record.Kind != tablestream.Changes {
+	record, err := streamformat.Decode(value, nil)
+	if must(s.t, err); record.Kind != streamformat.Changes {
 		return
 	}
 
@@ -271,7 +271,7 @@ func TestEachFileThatIsNotReadIsNamed(t *testing.T) {
 	o := s.run(rules...)
 
 	o.expect(t, "", "warning not-replicated a.xls", "save it as .xlsx", "notes.pdf", "_orders.csv", "empty.csv", "sales/b.ods")
-	if count := strings.Count(o.conditions, tablestream.CodeNotReplicated); count != 5 {
+	if count := strings.Count(o.conditions, streamformat.CodeNotReplicated); count != 5 {
 		t.Errorf("there are %d conditions:\n%s", count, o.conditions)
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/filereader"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -79,7 +79,7 @@ func (t *tables) reportUnread(files []unreadFile) {
 	reported := map[string]bool{}
 	for i, f := range files[:min(len(files), maxNamed)] {
 		c := connectapi.Condition{
-			Code:     tablestream.CodeNotReplicated,
+			Code:     streamformat.CodeNotReplicated,
 			Subject:  connectapi.Subject{Table: f.name},
 			Severity: connectapi.SeverityWarning,
 			Message:  fmt.Sprintf("file %q is not read: %s", f.name, f.cause),
@@ -93,7 +93,7 @@ func (t *tables) reportUnread(files []unreadFile) {
 
 	for name := range t.reported {
 		if !reported[name] {
-			t.status.Clear(tablestream.CodeNotReplicated, connectapi.Subject{Table: name})
+			t.status.Clear(streamformat.CodeNotReplicated, connectapi.Subject{Table: name})
 		}
 	}
 	t.reported = reported

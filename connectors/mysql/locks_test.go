@@ -9,9 +9,10 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -136,7 +137,7 @@ func TestBusyTablesAreLoadedExactlyWithoutAGlobalLock(t *testing.T) {
 
 			for round := range 3 {
 				stopKeyless, stopKeyed := f.keepInserting("keyless"), f.keepInserting("keyed")
-				r.Signal(tablestream.Signal{Action: tablestream.ActionLoad})
+				r.Signal(streamformat.Signal{Action: streamformat.ActionLoad})
 				testenv.Eventually(t, time.Minute, "both tables are loaded again", func() bool {
 					r.Fold()
 					return r.Table("keyless").Loads >= round+2 && r.Table("keyed").Loads >= round+2
@@ -181,7 +182,7 @@ func TestViewsAreNamedAsNotReplicated(t *testing.T) {
 	onBothServers(t, func(t *testing.T, f *fixture) {
 		f.replicate("", "CREATE TABLE t (id int PRIMARY KEY)", "CREATE VIEW v AS SELECT * FROM t", "CREATE VIEW w AS SELECT 1")
 
-		c := f.AwaitCondition(tablestream.CodeNotReplicated, connectapi.Subject{Table: f.database + ".v"})
+		c := f.AwaitCondition(streamformat.CodeNotReplicated, connectapi.Subject{Table: f.database + ".v"})
 
 		if want := f.expand("$db.v, $db.w are not replicated"); !strings.Contains(c.Message, want) {
 			t.Errorf("the condition says %q, want %q", c.Message, want)
@@ -202,7 +203,7 @@ func TestAStalledLoadGivesWayToAlterTable(t *testing.T) {
 	onBothServers(t, func(t *testing.T, f *fixture) {
 		f.createBigTable()
 		f.configureReplicas("")
-		f.Config["snapshot.chunk.size"], f.Config[tablestream.LoadsKey] = "5000", "blocks"
+		f.Config["snapshot.chunk.size"], f.Config[streamspec.LoadsKey] = "5000", "blocks"
 		begun, end := f.StallAfter(3)
 		f.Start()
 		<-begun

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 func TestAMigrationDoesNotCostAsMuchAsAllTables(t *testing.T) {
@@ -19,7 +19,7 @@ func TestAMigrationDoesNotCostAsMuchAsAllTables(t *testing.T) {
 
 	count := func() (definitions, bytes int) {
 		definitions, _ = strconv.Atoi(f.session.Query("SHOW GLOBAL STATUS LIKE 'Com_show_create_table'")[0][1])
-		for _, suffix := range []string{tablestream.StateTopicSuffix, ".schema-history"} {
+		for _, suffix := range []string{streamformat.StateTopicSuffix, ".schema-history"} {
 			for _, record := range f.Topic(f.Config["topic.prefix"] + suffix) {
 				bytes += len(record.Value.Encoded())
 			}

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -121,7 +121,7 @@ func TestARangeWaitsForACommitThatIsOnlyLogged(t *testing.T) {
 			testenv.Eventually(t, time.Minute, "the commit waits", func() bool { return f.counter(prefix+"_wait_sessions") != "0" })
 			r.AwaitRows("t", "1") // a load that begins before this change replays it, and need not wait
 
-			r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionLoad})
+			r.Tables.Signal(streamformat.Signal{Action: streamformat.ActionLoad})
 			r.AwaitLoadWaiting("t", "not yet visible")
 			release()
 
@@ -153,7 +153,7 @@ func TestALockedTableHoldsUpOnlyItsOwnLoad(t *testing.T) {
 		locker := f.Server.Session(t)
 		locker.Exec("LOCK TABLES " + f.database + ".t WRITE")
 
-		r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionLoad})
+		r.Tables.Signal(streamformat.Signal{Action: streamformat.ActionLoad})
 		r.AwaitLoadWaiting("t", "another session has locked")
 		f.session.Exec("CREATE TABLE later (id int PRIMARY KEY)", "INSERT INTO later VALUES (2)")
 		r.AwaitRows("later", "2")

@@ -11,12 +11,12 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // With replica.enabled the driver's replicator is told of each definition that the catalog gets. A table whose definition
@@ -207,13 +207,13 @@ func (t *task) showPartialGrant() error {
 	subject := connectapi.Subject{Table: database + ".*"}
 	seesAll, err := t.conn.SeesAllTablesIn(database)
 	if seesAll {
-		t.status.Clear(tablestream.CodeNotReplicated, subject)
+		t.status.Clear(streamformat.CodeNotReplicated, subject)
 		return err
 	}
 
 	grant := t.conn.Grant("SELECT", server.QuoteName(database)+".*")
 	t.status.Set(connectapi.Condition{
-		Code:     tablestream.CodeNotReplicated,
+		Code:     streamformat.CodeNotReplicated,
 		Subject:  subject,
 		Severity: connectapi.SeverityWarning,
 		Message: fmt.Sprintf("the user may read only the tables of database %s that were granted one by one, so any other table "+

@@ -9,9 +9,10 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // replicas is a fixture whose connector sends table streams.
@@ -24,7 +25,7 @@ func (f *fixture) configureReplicas(rules string) {
 	f.Markers = nil
 	delete(f.Config, "reload.after.schema.change")
 	f.Config["replica.enabled"], f.Config["replica.rules"], f.Config["replica.secret"] = "true", rules, "key"
-	f.Config[tablestream.LoadsKey] = cmp.Or(f.Config[tablestream.LoadsKey], tablestream.InRanges)
+	f.Config[streamspec.LoadsKey] = cmp.Or(f.Config[streamspec.LoadsKey], streamspec.InRanges)
 }
 
 // replicate runs statements, starts the connector, and waits for the first load.
@@ -241,7 +242,7 @@ func TestRulesShapeReplicas(t *testing.T) {
 		r.Want("links", "a,b")
 		r.Want("other", "id")
 		r.WantState("people", connectapi.TableDropped, "")
-		f.AwaitCondition(tablestream.CodeRuleUnmatched, connectapi.Subject{Setting: tablestream.RulesKey})
+		f.AwaitCondition(streamformat.CodeRuleUnmatched, connectapi.Subject{Setting: streamspec.RulesKey})
 	})
 }
 
@@ -264,12 +265,12 @@ func TestMasksOfReplicasFailClosed(t *testing.T) {
 		r.apply("CREATE TABLE latest SELECT * FROM people")
 		r.WantState("latest", connectapi.TablePaused, "lacks the column email")
 
-		r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionResume, Topics: []string{paused.Topic}})
+		r.Tables.Signal(streamformat.Signal{Action: streamformat.ActionResume, Topics: []string{paused.Topic}})
 		r.Sync()
 		r.Want("people", "id", "1")
 		r.WantNowhere("secret")
 
-		r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionApprove, Topics: []string{paused.Topic}, Columns: []string{"address"}})
+		r.Tables.Signal(streamformat.Signal{Action: streamformat.ActionApprove, Topics: []string{paused.Topic}, Columns: []string{"address"}})
 		r.Sync()
 		r.wantEqual("people")
 		r.Want("backup", "id", "1")
@@ -308,7 +309,7 @@ func TestBadRulesAreRefused(t *testing.T) {
 	} {
 		f.configureReplicas(rules)
 		findings, err := f.Validate()
-		if text := fmt.Sprint(findings, err); !strings.Contains(text, want) || !strings.Contains(text, tablestream.RulesKey) {
+		if text := fmt.Sprint(findings, err); !strings.Contains(text, want) || !strings.Contains(text, streamspec.RulesKey) {
 			t.Errorf("%s: got %s, want %q", rules, text, want)
 		}
 	}
@@ -326,7 +327,7 @@ func TestOneReplicaFailsAlone(t *testing.T) {
 		b := r.WantState("b", connectapi.TableFailed, "replica.max.row.bytes")
 
 		f.session.Exec("UPDATE a SET v = 'a'", "UPDATE b SET v = 'b'")
-		r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionResume, Topics: []string{a.Topic, b.Topic}})
+		r.Tables.Signal(streamformat.Signal{Action: streamformat.ActionResume, Topics: []string{a.Topic, b.Topic}})
 		r.Sync()
 		r.apply("SET binlog_format = STATEMENT", "UPDATE c SET v = 'unlogged'", "SET binlog_format = ROW")
 		r.wantEqual("a", "b", "c")
@@ -389,18 +390,18 @@ func TestReplicasGetOverLostBinlog(t *testing.T) {
 	f.session.Exec("DELETE FROM t")
 	server.ResetLog(t)
 	f.Start()
-	f.AwaitCondition(tablestream.CodeSourceReplaced, connectapi.Subject{})
+	f.AwaitCondition(streamformat.CodeSourceReplaced, connectapi.Subject{})
 	r.Fold()
 	r.Want("t", "id", "2")
 
-	r.Tables.Signal(tablestream.Signal{Action: tablestream.ActionResume})
+	r.Tables.Signal(streamformat.Signal{Action: streamformat.ActionResume})
 	r.Sync()
 	r.apply("INSERT INTO t VALUES (3)")
 	r.wantEqual("t")
 }
 
 func TestReplicasStayEqualThroughKills(t *testing.T) {
-	for _, loads := range []string{"blocks", tablestream.InRanges} {
+	for _, loads := range []string{"blocks", streamspec.InRanges} {
 		t.Run(loads, func(t *testing.T) { testKills(t, loads) })
 	}
 }
@@ -408,7 +409,7 @@ func TestReplicasStayEqualThroughKills(t *testing.T) {
 func testKills(t *testing.T, loads string) {
 	onBothServers(t, func(t *testing.T, f *fixture) {
 		random := rand.New(rand.NewPCG(1, 2))
-		f.Config["snapshot.chunk.size"], f.Config[tablestream.LoadsKey] = "3", loads
+		f.Config["snapshot.chunk.size"], f.Config[streamspec.LoadsKey] = "3", loads
 		r := f.replicate("", "CREATE TABLE keyed (id int PRIMARY KEY, v int)", "CREATE TABLE keyless (id int, v int)")
 		workload := cdctest.NewWorkload(random, "keyed", "keyless")
 
@@ -429,7 +430,7 @@ func testKills(t *testing.T, loads string) {
 func TestInterruptedLoadOfReplicaIsResumed(t *testing.T) {
 	for table, wantOverlap := range map[string]bool{"t (id int PRIMARY KEY, v int)": true, "t (id int, v int)": false} {
 		f := newFixture(t, mysqltest.SharedServer(t, mysqltest.Flavors[0]))
-		f.Config["snapshot.chunk.size"], f.Config[tablestream.LoadsKey] = "2", "blocks"
+		f.Config["snapshot.chunk.size"], f.Config[streamspec.LoadsKey] = "2", "blocks"
 		f.replicate("", "CREATE TABLE "+table, "INSERT INTO t VALUES (1, 1), (2, 2), (3, 3), (4, 4), (5, 5)")
 
 		// Only the records and offsets up to the first block are durable.
@@ -443,7 +444,7 @@ func TestInterruptedLoadOfReplicaIsResumed(t *testing.T) {
 
 		r.wantEqual("t")
 		overlaps := slices.ContainsFunc(f.Records(), func(record cdctest.Record) bool {
-			decoded, err := tablestream.Decode(record.Value.([]byte), nil)
+			decoded, err := streamformat.Decode(record.Value.([]byte), nil)
 			return err == nil && decoded.MayOverlap
 		})
 		if overlaps != wantOverlap {

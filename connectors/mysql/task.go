@@ -12,7 +12,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
@@ -24,6 +23,7 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/connectors/mysql/internal/validation"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // task captures the changes of one server. It is the [cdc.Database] of its driver, to whose goroutine its
@@ -112,13 +112,13 @@ func newTask(s *config.Settings, host connectapi.SourceContext, conn *server.Con
 		Connector:       name,
 		Address:         s.Connection.Address(),
 		State:           &t.offset.SnapshotState,
-		SendsCommits:    s.Consistency == tablestream.Transactional,
+		SendsCommits:    s.Consistency == streamspec.Transactional,
 		SnapshotsOnly:   !s.Streams,
 		MaxRetries:      s.Retries,
 		MaxRetryWait:    s.RetryWait,
 		ReadsRanges:     true,
 		Counters:        []string{conditions.SkippedEvents, conditions.ReplacedValues, conditions.UnloggedChanges},
-		ReadsStructures: s.ReplicaSchema == tablestream.FullSchema,
+		ReadsStructures: s.ReplicaSchema == streamspec.FullSchema,
 	})
 	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
 	t.replicas, t.status.IsReplica = t.driver.Replicator(), s.IsReplica

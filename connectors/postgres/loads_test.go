@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -39,7 +39,7 @@ func TestALoadSaysForWhichTransactionItWaits(t *testing.T) {
 	open := db.Session()
 	open.Exec("BEGIN", "INSERT INTO t VALUES (1)")
 
-	r.Signal(tablestream.Signal{Action: tablestream.ActionLoad, Targets: []string{"lake"}})
+	r.Signal(streamformat.Signal{Action: streamformat.ActionLoad, Targets: []string{"lake"}})
 
 	err := r.c.Await(func() bool {
 		s := r.c.Statuses()["t"]

@@ -15,12 +15,12 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -93,7 +93,7 @@ func TestAMigrationCostsTheSameAmongMoreTables(t *testing.T) {
 			r.Sync()
 
 			costOf := func(statements string) (rows, bytes int) {
-				const topic = "test" + tablestream.StateTopicSuffix
+				const topic = "test" + streamformat.StateTopicSuffix
 				rowsBefore, recordsBefore := counter.Load(), len(c.Topic(topic))
 				r.applyWhileDown(statements)
 				for _, record := range c.Topic(topic)[recordsBefore:] {

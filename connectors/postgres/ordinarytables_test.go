@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/postgres/internal/conditions"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -31,7 +31,7 @@ func replicateIn(t *testing.T, db *pgtest.Database, config settings, statements 
 
 func (r replicas) wantOmission(subject connectapi.Subject, words string) {
 	r.t.Helper()
-	if c := r.c.AwaitCondition(tablestream.CodeNotReplicated, subject); !strings.Contains(c.Message, words) {
+	if c := r.c.AwaitCondition(streamformat.CodeNotReplicated, subject); !strings.Contains(c.Message, words) {
 		r.t.Errorf("the condition says %q, want %q", c.Message, words)
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -132,7 +132,7 @@ func TestARangeWaitsForACommitThatIsOnlyLogged(t *testing.T) {
 				r.c.Restart()
 			}
 
-			r.Signal(tablestream.Signal{Action: tablestream.ActionLoad})
+			r.Signal(streamformat.Signal{Action: streamformat.ActionLoad})
 			r.AwaitLoadWaiting("t", reason)
 			db.Exec("SELECT pg_cancel_backend(" + pid + ")") // the commit stays
 			must(t, <-ended)
@@ -152,7 +152,7 @@ func TestAnOpenTransactionHoldsUpNoLoad(t *testing.T) {
 	open.Exec("BEGIN", "INSERT INTO t VALUES (1)")
 
 	r.apply("CREATE TABLE keyed (id int PRIMARY KEY); CREATE TABLE keyless (id int); INSERT INTO keyless VALUES (1), (1)")
-	r.Signal(tablestream.Signal{Action: tablestream.ActionLoad, Topics: []string{r.c.Statuses()["t"].Topic}})
+	r.Signal(streamformat.Signal{Action: streamformat.ActionLoad, Topics: []string{r.c.Statuses()["t"].Topic}})
 	r.Sync()
 	open.Exec("COMMIT")
 
@@ -206,7 +206,7 @@ func TestABusyTableWithoutAKeyIsLoadedExactly(t *testing.T) {
 			})
 		}
 
-		r.Signal(tablestream.Signal{Action: tablestream.ActionLoad})
+		r.Signal(streamformat.Signal{Action: streamformat.ActionLoad})
 		testenv.Eventually(t, time.Minute, "the table is loaded again", func() bool {
 			r.Fold()
 			return r.Table("keyless").Loads >= round+2

@@ -11,10 +11,11 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/cdctest"
 	"github.com/penstockio/penstock/connectors/postgres"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgtest"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // replicas is a connector that sends table streams, with their replicas.
@@ -305,11 +306,11 @@ func TestReplicasGetOverLostSlot(t *testing.T) {
 	r.wantEqual("t")
 
 	dropSlot("DROP TABLE t", "CREATE TABLE t (id int PRIMARY KEY)")
-	r.c.AwaitCondition(tablestream.CodeSourceReplaced, connectapi.Subject{})
+	r.c.AwaitCondition(streamformat.CodeSourceReplaced, connectapi.Subject{})
 	r.Fold()
 	r.Want("t", "id", "2")
 
-	r.Signal(tablestream.Signal{Action: tablestream.ActionResume})
+	r.Signal(streamformat.Signal{Action: streamformat.ActionResume})
 	r.Sync()
 	r.apply("INSERT INTO t VALUES (3)")
 	r.wantEqual("t")
@@ -338,7 +339,7 @@ func TestEndpointGivesValidConfiguration(t *testing.T) {
 }
 
 func TestReplicasStayEqualThroughKills(t *testing.T) {
-	for seed, loads := range []string{"blocks", "blocks", tablestream.InRanges, tablestream.InRanges} {
+	for seed, loads := range []string{"blocks", "blocks", streamspec.InRanges, streamspec.InRanges} {
 		t.Run(fmt.Sprint(loads, seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(uint64(seed), 2))
 			config := settings{"snapshot.chunk.size": "3", "lsn.flush.mode": "manual", "replica.identity": "auto", "replica.loads": loads}
@@ -377,7 +378,7 @@ func TestReplicaThatMayNotBeReadFailsAlone(t *testing.T) {
 	failed := r.WantState("a", connectapi.TableFailed, "GRANT SELECT")
 
 	c.Database.Exec("GRANT SELECT ON a TO " + user)
-	r.Signal(tablestream.Signal{Action: tablestream.ActionResume, Topics: []string{failed.Topic}})
+	r.Signal(streamformat.Signal{Action: streamformat.ActionResume, Topics: []string{failed.Topic}})
 	r.Sync()
 	r.wantEqual("a")
 }

@@ -13,7 +13,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
@@ -23,6 +22,7 @@ import (
 	"github.com/penstockio/penstock/connectors/postgres/internal/slots"
 	"github.com/penstockio/penstock/connectors/postgres/internal/validation"
 	"github.com/penstockio/penstock/connectors/postgres/internal/versions"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // task captures the changes of one database. It is the [cdc.Database] of its driver, to whose goroutine its
@@ -131,7 +131,7 @@ func newTask(s *config.Settings, host connectapi.SourceContext) *task {
 		Connector:            connectorName,
 		Address:              s.Target.Address(),
 		State:                &t.offset.SnapshotState,
-		SendsCommits:         s.Consistency == tablestream.Transactional,
+		SendsCommits:         s.Consistency == streamspec.Transactional,
 		SnapshotsOnly:        !s.Streams,
 		MaxRetries:           s.Retries,
 		MaxRetryWait:         s.RetryWait,
@@ -139,7 +139,7 @@ func newTask(s *config.Settings, host connectapi.SourceContext) *task {
 		Counters:             []string{captures.ReplacedValues, skippedGaps},
 		SplitsBeforeSkipping: true,
 		ReadsRanges:          true,
-		ReadsStructures:      s.ReplicaSchema == tablestream.FullSchema,
+		ReadsStructures:      s.ReplicaSchema == streamspec.FullSchema,
 	})
 	t.out, t.status = t.driver.Writer(), &relational.Status{Status: t.driver.Status(), Connector: s.ConnectorName()}
 	t.replicas, t.status.IsReplica, t.looked = t.driver.Replicator(), s.IsReplica, map[uint32]lookedMark{}

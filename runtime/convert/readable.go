@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/format/jsonvalue"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/runtime/internal/avro"
 	"github.com/penstockio/penstock/runtime/schemas"
 )
@@ -58,7 +58,7 @@ func (r *Reader) JSON(ctx context.Context, record *kgo.Record, kind Kind, data [
 	if data == nil {
 		return json.RawMessage("null")
 	}
-	if tablestream.IsRecord(data) {
+	if streamformat.IsRecord(data) {
 		if text := tableStreamJSON(data, r.MaxSize); text != nil && len(text) <= 2*r.MaxSize {
 			return text
 		}

@@ -7,18 +7,19 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/format/jsonvalue"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // tableRecord is how a record of a table stream is shown.
 type tableRecord struct {
-	Kind       tablestream.Kind `json:"kind"`
-	Table      string           `json:"table"`
-	Time       time.Time        `json:"time,omitzero"`
-	Barrier    int64            `json:"barrier,omitempty"`
-	Generation int64            `json:"generation,omitempty"`
-	Targets    []string         `json:"targets,omitempty"`
-	Reason     string           `json:"reason,omitempty"`
-	MovedTo    string           `json:"moved_to,omitempty"`
+	Kind       streamformat.Kind `json:"kind"`
+	Table      string            `json:"table"`
+	Time       time.Time         `json:"time,omitzero"`
+	Barrier    int64             `json:"barrier,omitempty"`
+	Generation int64             `json:"generation,omitempty"`
+	Targets    []string          `json:"targets,omitempty"`
+	Reason     string            `json:"reason,omitempty"`
+	MovedTo    string            `json:"moved_to,omitempty"`
 
 	Columns []string `json:"columns,omitempty"` // of a record without rows
 	Key     []string `json:"key,omitempty"`
@@ -33,13 +34,13 @@ type tableRow struct {
 	Unavailable []string        `json:"unavailable,omitempty"`
 }
 
-var opNames = map[tablestream.Op]string{
-	tablestream.Read: "read", tablestream.Insert: "insert", tablestream.Update: "update", tablestream.Delete: "delete",
+var opNames = map[streamformat.Op]string{
+	streamformat.Read: "read", streamformat.Insert: "insert", streamformat.Update: "update", streamformat.Delete: "delete",
 }
 
 // tableStreamJSON returns a record of a table stream with as many rows as fit into about maxSize bytes, or nil if it can't be read.
 func tableStreamJSON(data []byte, maxSize int) json.RawMessage {
-	record, err := tablestream.Decode(data, nil)
+	record, err := streamformat.Decode(data, nil)
 	if err != nil {
 		return nil
 	}
@@ -57,7 +58,7 @@ func tableStreamJSON(data []byte, maxSize int) json.RawMessage {
 		shown.Time = record.Time().UTC()
 	}
 
-	if record.Kind != tablestream.Changes && record.Kind != tablestream.Block {
+	if record.Kind != streamformat.Changes && record.Kind != streamformat.Block {
 		for _, column := range d.Columns {
 			shown.Columns = append(shown.Columns, column.Name)
 		}
@@ -73,7 +74,7 @@ func tableStreamJSON(data []byte, maxSize int) json.RawMessage {
 	return text
 }
 
-func (t *tableRecord) addRows(record *tablestream.Record, room int) (ok bool) {
+func (t *tableRecord) addRows(record *streamformat.Record, room int) (ok bool) {
 	const rowOverhead = 30
 	d, format := record.Definition, jsonvalue.Format{NumericDecimals: true}.Limited(room)
 
@@ -87,7 +88,7 @@ func (t *tableRecord) addRows(record *tablestream.Record, room int) (ok bool) {
 		}
 
 		schema := d.RowSchema()
-		if change.Op == tablestream.Delete && len(d.Key) > 0 {
+		if change.Op == streamformat.Delete && len(d.Key) > 0 {
 			schema = d.KeySchema()
 		}
 		row, err := format.Append(nil, connectapi.NewValue(schema, change.Row))

@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 func TestRecordsOfATableStreamAreShownAsRows(t *testing.T) {
@@ -23,20 +24,20 @@ func TestRecordsOfATableStreamAreShownAsRows(t *testing.T) {
 	}
 	key := connectapi.AppendBytes(nil, []byte("k"))
 	row := string(key) + string(connectapi.AppendBytes(nil, []byte("x")))
-	deletion := tablestream.AppendChange(nil, &tablestream.Change{Op: tablestream.Delete, Row: key})
+	deletion := streamformat.AppendChange(nil, &streamformat.Change{Op: streamformat.Delete, Row: key})
 
 	for _, c := range []struct {
-		kind       tablestream.Kind
+		kind       streamformat.Kind
 		data, want string
 	}{
-		{tablestream.Describe, "", `{"kind":"describe","table":"db.t","columns":["id","v"],"key":["id"]}`},
-		{tablestream.Changes, string(deletion), `{"kind":"changes","table":"db.t","rows":[{"op":"delete","row":{"id":"k"}}]}`},
-		{tablestream.Block, strings.Repeat(row, 1000), `{"op":"read","row":{"id":"k","v":"x"}}],"omitted_rows":996}`},
-		{tablestream.Block, row[:3], `{"base64":`},
+		{streamformat.Describe, "", `{"kind":"describe","table":"db.t","columns":["id","v"],"key":["id"]}`},
+		{streamformat.Changes, string(deletion), `{"kind":"changes","table":"db.t","rows":[{"op":"delete","row":{"id":"k"}}]}`},
+		{streamformat.Block, strings.Repeat(row, 1000), `{"op":"read","row":{"id":"k","v":"x"}}],"omitted_rows":996}`},
+		{streamformat.Block, row[:3], `{"base64":`},
 	} {
 		reader := NewReader(nil, slog.New(slog.DiscardHandler))
 		reader.MaxSize = 200
-		record := tablestream.Record{Header: tablestream.Header{Kind: c.kind}, Definition: d, Data: []byte(c.data)}
+		record := streamformat.Record{Header: streamformat.Header{Kind: c.kind}, Definition: d, Data: []byte(c.data)}
 		if got := reader.JSON(t.Context(), &kgo.Record{}, Value, record.Append(nil)); !strings.Contains(string(got), c.want) {
 			t.Errorf("got %s, want %s", got, c.want)
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/runtime/budget"
 	"github.com/penstockio/penstock/runtime/convert"
@@ -103,7 +103,7 @@ func (t *Task) screen(ctx context.Context, r *kgo.Record) (isKept bool, _ error)
 
 	gap, err := t.cfg.Screen.Screen(ctx, r)
 	if gap != "" {
-		t.noteMissedRecords(tablestream.CodeChangesMissing, r.Topic, connectapi.ActionResync, gap)
+		t.noteMissedRecords(streamspec.CodeChangesMissing, r.Topic, connectapi.ActionResync, gap)
 	}
 	return gap == "" && err == nil, err
 }

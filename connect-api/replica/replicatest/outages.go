@@ -11,7 +11,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // firstMillis is the time of the model's first position. Each later position is a millisecond later, so the time in a row of a
@@ -27,7 +28,7 @@ type outages struct {
 
 	isRefusing atomic.Bool
 	approved   []string
-	skips      map[string]tablestream.Skip
+	skips      map[string]streamspec.Skip
 	starts     map[string]int64 // the first offset that the broker has, by topic
 
 	required []*loggedRecord
@@ -49,7 +50,7 @@ func newOutages(w *worker, seed uint64) *outages {
 		worker:        w,
 		needsApproval: seed%3 == 1,
 		losesChanges:  seed%2 == 1,
-		skips:         map[string]tablestream.Skip{},
+		skips:         map[string]streamspec.Skip{},
 		starts:        map[string]int64{},
 		begun:         map[*sourceTable]string{},
 		warned:        map[string]bool{},
@@ -90,7 +91,7 @@ func (o *outages) startOf(topic string) int64 {
 // noteConditions is called with the worker's lock.
 func (o *outages) noteConditions(conditions []connectapi.Condition) {
 	for _, c := range conditions {
-		if o != nil && c.Code == tablestream.CodeChangesMissing {
+		if o != nil && c.Code == streamspec.CodeChangesMissing {
 			o.warned[c.Subject.Topic] = true
 		}
 	}
@@ -132,7 +133,7 @@ func (o *outages) step() {
 		}
 	case n == 31:
 		o.source.story.add("%s: a user gives up the records before %d", t.name.Table, end)
-		o.skips[t.topic()] = tablestream.Skip{Before: end}
+		o.skips[t.topic()] = streamspec.Skip{Before: end}
 		o.lose(t, end)
 		o.reopen()
 		o.source.load(t, []string{targetName})
@@ -261,7 +262,7 @@ func (s *source) dropChanges(t *sourceTable) {
 
 	s.story.add("%s: the source has left those changes out", t.name.Table)
 	s.storeOffset()
-	s.send(t, tablestream.Header{Kind: tablestream.Describe, FollowsGap: true, Reason: "the log is lost"}, nil)
+	s.send(t, streamformat.Header{Kind: streamformat.Describe, FollowsGap: true, Reason: "the log is lost"}, nil)
 	s.storeOffset()
 	s.load(t, []string{targetName})
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/load/columnmessage"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // rangeLoad is what the scheduler of a source knows about the load of a table in ranges.
@@ -19,8 +21,8 @@ type rangeLoad struct {
 	round      int
 	task       int64 // of its last StepResume
 	ranges     []*keyRange
-	snapshot   tablestream.Position // of a table without a key
-	scope      *tablestream.Scope   // nil: all rows
+	snapshot   streamformat.Position // of a table without a key
+	scope      *tablestream.Scope    // nil: all rows
 }
 
 // keyRange has the keys from first on, and before end.
@@ -42,7 +44,7 @@ type attempt struct {
 	steps  []func(load.WriterClient) error
 
 	client    load.WriterClient // without a session before the first step
-	receipt   tablestream.Receipt
+	receipt   streamformat.Receipt
 	isGivenUp bool // its ranges are never published, although it may go on
 }
 
@@ -54,9 +56,9 @@ func (s *source) beginScope(t *sourceTable, targets []string, scope *tablestream
 	s.counter++
 	l := &rangeLoad{table: t, generation: int64(s.counter), scope: scope}
 	if !slices.Contains(targets, targetName) {
-		h := tablestream.Header{Kind: tablestream.Describe, Generation: l.generation, Targets: targets}
-		for _, step := range []tablestream.Step{tablestream.StepBegin, tablestream.StepEnd} {
-			h.Ranges = &tablestream.RangeMark{Step: step}
+		h := streamformat.Header{Kind: streamformat.Describe, Generation: l.generation, Targets: targets}
+		for _, step := range []streamformat.Step{streamformat.StepBegin, streamformat.StepEnd} {
+			h.Ranges = &streamformat.RangeMark{Step: step}
 			s.send(t, h, nil)
 		}
 		return
@@ -75,20 +77,20 @@ func (s *source) beginScope(t *sourceTable, targets []string, scope *tablestream
 	if scope != nil { // as in rewritePartition, also if a restarted source repeats a load that had ended
 		t.seen = unseen
 	}
-	s.mark(l, tablestream.RangeMark{Step: tablestream.StepBegin})
+	s.mark(l, streamformat.RangeMark{Step: streamformat.StepBegin})
 }
 
-func (s *source) mark(l *rangeLoad, m tablestream.RangeMark) {
+func (s *source) mark(l *rangeLoad, m streamformat.RangeMark) {
 	s.story.add("%s: load %d: %s %v, round %d", l.table.name.Table, l.generation, m.Step, m.Ranges, l.round)
-	h := tablestream.Header{Kind: tablestream.Describe, Generation: l.generation, Targets: []string{targetName}, Ranges: &m}
-	if m.Step == tablestream.StepBegin && s.random.IntN(2) == 0 { // a target may prepare a large table in another way
+	h := streamformat.Header{Kind: streamformat.Describe, Generation: l.generation, Targets: []string{targetName}, Ranges: &m}
+	if m.Step == streamformat.StepBegin && s.random.IntN(2) == 0 { // a target may prepare a large table in another way
 		h.ExpectedRows = 10_000_000
 	}
-	if m.Step == tablestream.StepBegin && l.scope != nil {
+	if m.Step == streamformat.StepBegin && l.scope != nil {
 		s.story.add("%s: load %d has the scope %v", l.table.name.Table, l.generation, l.scope.Values)
-		m.Step, h.Scope = tablestream.StepBeginScope, l.scope
+		m.Step, h.Scope = streamformat.StepBeginScope, l.scope
 	}
-	if m.Step == tablestream.StepEnd && l.scope != nil { // the deletes of a history get a time of their own
+	if m.Step == streamformat.StepEnd && l.scope != nil { // the deletes of a history get a time of their own
 		s.position++
 	}
 	s.send(l.table, h, nil)
@@ -181,7 +183,7 @@ func (c *copiers) step() {
 	case n < 44:
 		c.restartSource(t)
 	case n < 46 && t.load != nil:
-		c.source.send(t, tablestream.Header{Kind: tablestream.Describe, IsSettled: true, LoadsFor: targetName}, nil)
+		c.source.send(t, streamformat.Header{Kind: streamformat.Describe, IsSettled: true, LoadsFor: targetName}, nil)
 	case len(c.attempts) == 0:
 	case n < 49:
 		c.kill(c.anyAttempt())
@@ -236,7 +238,8 @@ func (c *copiers) acquire(t *sourceTable) bool {
 		for i, piece := range c.source.read(t, r) {
 			add := func(client load.WriterClient) error { return client.Add(ctx, r.number, piece) }
 			if b := t.inColumns(piece); b != nil && (int(r.number)+i)%2 == 0 { // a source mixes both formats
-				add = func(client load.WriterClient) error { return client.AddColumns(ctx, r.number, b.AppendMessage) }
+				appendBatch := func(dst []byte) []byte { return columnmessage.Append(dst, b) }
+				add = func(client load.WriterClient) error { return client.AddColumns(ctx, r.number, appendBatch) }
 			}
 			a.steps = append(a.steps, add)
 		}
@@ -251,7 +254,7 @@ func (c *copiers) acquire(t *sourceTable) bool {
 	})
 
 	if !t.hasKey {
-		t.load.snapshot = tablestream.Position{0, c.source.position}
+		t.load.snapshot = streamformat.Position{0, c.source.position}
 	}
 	c.attempts = append(c.attempts, a)
 	return true
@@ -344,7 +347,7 @@ func (c *copiers) publish(a *attempt) {
 		return
 	}
 
-	mark := tablestream.RangeMark{Step: tablestream.StepRanges, Receipts: map[string]tablestream.Receipt{targetName: a.receipt}}
+	mark := streamformat.RangeMark{Step: streamformat.StepRanges, Receipts: map[string]streamformat.Receipt{targetName: a.receipt}}
 	for _, r := range a.ranges {
 		mark.Ranges, r.holder, r.isPublished = append(mark.Ranges, r.number), nil, true
 	}
@@ -352,7 +355,7 @@ func (c *copiers) publish(a *attempt) {
 	c.source.mark(a.load, mark)
 
 	if ranges := a.load.ranges; !slices.ContainsFunc(ranges, func(r *keyRange) bool { return !r.isPublished }) {
-		c.source.mark(a.load, tablestream.RangeMark{Step: tablestream.StepEnd, Count: int64(len(ranges)), Snapshot: a.load.snapshot})
+		c.source.mark(a.load, streamformat.RangeMark{Step: streamformat.StepEnd, Count: int64(len(ranges)), Snapshot: a.load.snapshot})
 		a.load.table.load, a.load.table.endedLoad = nil, a.load
 	}
 }
@@ -361,7 +364,7 @@ func (c *copiers) publish(a *attempt) {
 func (c *copiers) endRound(t *sourceTable) {
 	if t.load != nil && t.hasKey {
 		t.load.revoke()
-		c.source.mark(t.load, tablestream.RangeMark{Step: tablestream.StepReplay, Round: t.load.round})
+		c.source.mark(t.load, streamformat.RangeMark{Step: streamformat.StepReplay, Round: t.load.round})
 		t.load.round++
 	}
 }
@@ -371,7 +374,7 @@ func (c *copiers) restartSource(t *sourceTable) {
 	if t.load != nil && (!t.hasKey || c.random.IntN(4) == 0) {
 		c.source.story.add("%s: the source forgets its load", t.name.Table)
 		t.cancelLoad()
-		c.source.send(t, tablestream.Header{Kind: tablestream.Describe, IsSettled: true}, nil)
+		c.source.send(t, streamformat.Header{Kind: streamformat.Describe, IsSettled: true}, nil)
 		return
 	}
 	if !t.hasKey || t.load == nil && t.endedLoad == nil {
@@ -389,7 +392,7 @@ func (c *copiers) restartSource(t *sourceTable) {
 		r.isRepeated, r.isRestored = true, true
 	}
 	t.load.task++
-	c.source.mark(t.load, tablestream.RangeMark{Step: tablestream.StepResume, Task: t.load.task})
+	c.source.mark(t.load, streamformat.RangeMark{Step: streamformat.StepResume, Task: t.load.task})
 }
 
 func (c *copiers) close() {

@@ -7,6 +7,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // rewritePartition gives a table other rows within some bounds of its first column, and sends only those bounds. A load goes on.
@@ -26,11 +27,11 @@ func (s *source) rewritePartition(t *sourceTable) {
 		}
 	}
 
-	h := tablestream.Header{Kind: tablestream.Invalid, Reason: "a partition has changed", IsRewrite: true}
+	h := streamformat.Header{Kind: streamformat.Invalid, Reason: "a partition has changed", IsRewrite: true}
 	h.Scope, h.FormerEpoch = scope, t.epoch
 	t.epoch, t.endedLoad, t.seen = s.unique(""), nil, unseen // readers see its scope and its other rows at different times
 	s.announce(t, h, "the partition %v has changed, which leaves %v", scope.Values, t.texts())
-	s.send(t, tablestream.Header{Kind: tablestream.Describe}, nil)
+	s.send(t, streamformat.Header{Kind: streamformat.Describe}, nil)
 }
 
 // isIn reports whether a row is in a scope. Nil stands for all rows.

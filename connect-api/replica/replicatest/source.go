@@ -13,6 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // source is a database with its connector.
@@ -139,7 +140,7 @@ func (s *source) newRow(t *sourceTable) sourceRow {
 	return row
 }
 
-func (t *sourceTable) topic() string { return tablestream.TopicOf("model", t.name) }
+func (t *sourceTable) topic() string { return streamformat.TopicOf("model", t.name) }
 
 func (t *sourceTable) names() (names []string) {
 	for _, c := range t.columns {
@@ -238,14 +239,14 @@ func (s *source) encode(columns []sourceColumn, row sourceRow) (encoded []byte) 
 func (s *source) millis() int64 { return firstMillis + int64(s.position) }
 
 // send appends a record to a table's topic.
-func (s *source) send(t *sourceTable, h tablestream.Header, data []byte) {
+func (s *source) send(t *sourceTable, h streamformat.Header, data []byte) {
 	if s.isDropping {
 		return
 	}
 
 	d := &tablestream.Definition{Name: t.name, Epoch: t.epoch, FormerName: t.formerName}
 	if t.formerName.Table != "" {
-		d.FormerTopic = tablestream.TopicOf("model", t.formerName)
+		d.FormerTopic = streamformat.TopicOf("model", t.formerName)
 	}
 	if t.hasKey {
 		d.Key = []int{0}
@@ -257,12 +258,12 @@ func (s *source) send(t *sourceTable, h tablestream.Header, data []byte) {
 	}
 	must(s.t, d.Seal())
 
-	h.Position, h.Millis = tablestream.Position{0, s.position}, s.millis()
+	h.Position, h.Millis = streamformat.Position{0, s.position}, s.millis()
 	if s.commits != nil {
 		s.list(t, &h)
 	}
 	isRepeatable := h.Generation == 0 && h.Barrier == 0 && !h.IsSettled
-	s.produce(t.topic(), (&tablestream.Record{Header: h, Definition: d, Data: data}).Append(nil), isRepeatable)
+	s.produce(t.topic(), (&streamformat.Record{Header: h, Definition: d, Data: data}).Append(nil), isRepeatable)
 
 	t.versions = append(t.versions, t.texts())
 	if s.commits != nil && !s.commits.isInTransaction {
@@ -295,7 +296,7 @@ func (s *source) repeat() {
 }
 
 // announce sends a record for a statement.
-func (s *source) announce(t *sourceTable, h tablestream.Header, format string, args ...any) {
+func (s *source) announce(t *sourceTable, h streamformat.Header, format string, args ...any) {
 	s.position++
 	s.story.add("%s: %s", t.name.Table, fmt.Sprintf(format, args...))
 	s.send(t, h, nil)
@@ -314,11 +315,11 @@ func (s *source) load(t *sourceTable, targets []string) {
 func (s *source) sendBlocks(t *sourceTable, targets []string) {
 	t.cancelLoad()
 	s.counter++
-	h := tablestream.Header{Kind: tablestream.LoadBegin, Generation: int64(s.counter), Targets: targets}
+	h := streamformat.Header{Kind: streamformat.LoadBegin, Generation: int64(s.counter), Targets: targets}
 	s.story.add("%s: load for %v", t.name.Table, targets)
 	s.send(t, h, nil)
 
-	h.Kind = tablestream.Block
+	h.Kind = streamformat.Block
 	if len(t.rows) > 0 && s.random.IntN(3) == 0 {
 		s.send(t, h, s.encode(t.columns, t.rows[0]))
 		s.changeRows(t)
@@ -336,7 +337,7 @@ func (s *source) sendBlocks(t *sourceTable, targets []string) {
 		s.send(t, h, data)
 	}
 
-	h.Kind = tablestream.LoadEnd
+	h.Kind = streamformat.LoadEnd
 	s.send(t, h, nil)
 }
 
@@ -359,18 +360,18 @@ func (s *source) step() {
 		}
 	case n < 87:
 		t.rows = nil
-		s.announce(t, tablestream.Header{Kind: tablestream.Truncate}, "truncate")
+		s.announce(t, streamformat.Header{Kind: streamformat.Truncate}, "truncate")
 	case n < 89:
 		t.rows = t.rows[len(t.rows)/2:]
-		s.announce(t, tablestream.Header{Kind: tablestream.Invalid, Reason: "a partition was dropped", IsRewrite: true}, "drop a partition")
+		s.announce(t, streamformat.Header{Kind: streamformat.Invalid, Reason: "a partition was dropped", IsRewrite: true}, "drop a partition")
 	case n < 91:
 		s.load(t, []string{"other", targetName}[:1+s.random.IntN(2)])
 	case n < 92:
 		name := s.newName()
-		s.announce(t, tablestream.Header{Kind: tablestream.Drop, MovedTo: tablestream.TopicOf("model", name)}, "rename to %s", name)
+		s.announce(t, streamformat.Header{Kind: streamformat.Drop, MovedTo: streamformat.TopicOf("model", name)}, "rename to %s", name)
 		t.cancelLoad()
 		t.name, t.formerName, t.seen = name, t.name, unseen
-		s.send(t, tablestream.Header{Kind: tablestream.Describe}, nil)
+		s.send(t, streamformat.Header{Kind: streamformat.Describe}, nil)
 	case n < 96:
 		s.repeat()
 	default:
@@ -388,11 +389,11 @@ func (s *source) storeOffset() {
 func (s *source) changeRows(t *sourceTable) {
 	var data []byte
 	ops := map[string]int{}
-	add := func(op tablestream.Op, columns []sourceColumn, row sourceRow, unavailable ...int) {
+	add := func(op streamformat.Op, columns []sourceColumn, row sourceRow, unavailable ...int) {
 		s.position++
 		ops[string(rune(op))]++
-		c := tablestream.Change{Op: op, Position: tablestream.Position{0, s.position}, Row: s.encode(columns, row), Unavailable: unavailable}
-		data = tablestream.AppendChange(data, &c)
+		c := streamformat.Change{Op: op, Position: streamformat.Position{0, s.position}, Row: s.encode(columns, row), Unavailable: unavailable}
+		data = streamformat.AppendChange(data, &c)
 		s.story.add("%s: %c %v without %v, at %d", t.name.Table, op, t.read(row), unavailable, s.position)
 	}
 
@@ -404,10 +405,10 @@ func (s *source) changeRows(t *sourceTable) {
 			if t.hasKey {
 				identity = identity[:1]
 			}
-			add(tablestream.Delete, identity, t.rows[at])
+			add(streamformat.Delete, identity, t.rows[at])
 			t.rows = slices.Delete(t.rows, at, at+1)
 		case at < 0:
-			add(tablestream.Insert, t.columns, row)
+			add(streamformat.Insert, t.columns, row)
 			t.rows = append(t.rows, row)
 		case s.random.IntN(3) == 0 && len(t.columns) > 1 && !t.hasNULs: // the values that it does not set stay
 			var unavailable []int
@@ -416,15 +417,15 @@ func (s *source) changeRows(t *sourceTable) {
 					unavailable = append(unavailable, i)
 				}
 			}
-			add(tablestream.Update, t.columns, row, unavailable...)
+			add(streamformat.Update, t.columns, row, unavailable...)
 			maps.Copy(t.rows[at], row)
 		default:
-			add(tablestream.Update, t.columns, row)
+			add(streamformat.Update, t.columns, row)
 			t.rows[at] = row
 		}
 	}
 	s.outages.noteChanges(t, ops)
-	s.send(t, tablestream.Header{Kind: tablestream.Changes}, data)
+	s.send(t, streamformat.Header{Kind: streamformat.Changes}, data)
 }
 
 func (s *source) alter(t *sourceTable) {
@@ -462,7 +463,7 @@ func (s *source) alter(t *sourceTable) {
 	default:
 		c.name, what = s.unique("c"), "rename"
 	}
-	s.announce(t, tablestream.Header{Kind: tablestream.Describe}, "%s: %v", what, t.columns)
+	s.announce(t, streamformat.Header{Kind: streamformat.Describe}, "%s: %v", what, t.columns)
 
 	if t.endedLoad = nil; t.load != nil { // its ranges have another definition
 		s.beginScope(t, []string{targetName}, t.load.scope)

@@ -10,14 +10,14 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
-const commitsTopic = "model" + tablestream.CommitsTopicSuffix
+const commitsTopic = "model" + streamformat.CommitsTopicSuffix
 
 // commitLog is what a source adds to its streams for a target that keeps transactions whole.
 type commitLog struct {
-	next            tablestream.Commit
+	next            streamformat.Commit
 	stored          int64  // the number of the commit at the last offset
 	clock           uint64 // tells apart the records between two transactions
 	isInTransaction bool
@@ -28,15 +28,15 @@ type commitLog struct {
 }
 
 // list adds a record to the next commit, and sets its position if it has no changes.
-func (s *source) list(t *sourceTable, h *tablestream.Header) {
+func (s *source) list(t *sourceTable, h *streamformat.Header) {
 	c := s.commits
-	if h.Commit = c.next.Number; h.Kind != tablestream.Changes {
+	if h.Commit = c.next.Number; h.Kind != streamformat.Changes {
 		c.clock++
 		h.Position[2], c.next.HasStatements = c.clock, true
 	}
 
 	c.next.Position = h.Position
-	c.next.Tables = append(c.next.Tables, tablestream.CommittedTable{Name: t.name, Position: h.Position})
+	c.next.Tables = append(c.next.Tables, streamformat.CommittedTable{Name: t.name, Position: h.Position})
 }
 
 // sendCommit sends the next commit. isRepeatable says whether a restart of the source sends it again.
@@ -45,7 +45,7 @@ func (s *source) sendCommit(isRepeatable bool) {
 	c.next.Millis, c.next.IsOpen = time.Now().UnixMilli(), c.isInTransaction
 	s.story.add("commit %+v", c.next)
 	s.produce(commitsTopic, c.next.Append(nil), isRepeatable)
-	c.next = tablestream.Commit{Number: c.next.Number + 1, Previous: c.next.Number, Position: c.next.Position}
+	c.next = streamformat.Commit{Number: c.next.Number + 1, Previous: c.next.Number, Position: c.next.Position}
 	if c.isInTransaction {
 		return
 	}
@@ -65,14 +65,14 @@ func (s *source) sendCommit(isRepeatable bool) {
 // renumber returns a record or a commit as a source sends it again after a restart.
 func (s *source) renumber(value []byte) []byte {
 	next := &s.commits.next
-	if !tablestream.IsCommit(value) {
-		r, err := tablestream.Decode(value, nil)
+	if !streamformat.IsCommit(value) {
+		r, err := streamformat.Decode(value, nil)
 		must(s.t, err)
 		r.Commit = next.Number
 		return r.Append(nil)
 	}
 
-	c, err := tablestream.DecodeCommit(value)
+	c, err := streamformat.DecodeCommit(value)
 	must(s.t, err)
 	c.Number, c.Previous, c.MayRepeat = next.Number, next.Previous, true
 	c.Millis = time.Now().UnixMilli()

@@ -7,7 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // steadyColumns is the number of the first columns that the source of a way back never alters. The check of transactions
@@ -45,10 +45,10 @@ func asksForResync(status connectapi.TableStatus) bool {
 
 // migrate adds, drops or renames a column of a way back, or loses some changes.
 func (s *source) migrate(t *sourceTable) {
-	h, last := tablestream.Header{Kind: tablestream.Describe}, len(t.columns)-1
+	h, last := streamformat.Header{Kind: streamformat.Describe}, len(t.columns)-1
 	switch n := s.random.IntN(5); {
 	case n == 0:
-		t.rows, h.Kind, h.Reason = t.rows[len(t.rows)/2:], tablestream.Invalid, "changes are lost"
+		t.rows, h.Kind, h.Reason = t.rows[len(t.rows)/2:], streamformat.Invalid, "changes are lost"
 	case n == 1 || last < steadyColumns:
 		t.columns = append(t.columns, s.newColumn(text))
 	case n == 2:

@@ -14,8 +14,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 const targetName = "tested"
@@ -95,7 +95,7 @@ func (w *worker) open() {
 	w.copiers.overwritesByNumber = !w.hasAtomicWrites && w.system.Mode == replica.History
 
 	if target.Traits().KeepsTransactions && w.source.commits == nil {
-		w.source.commits = &commitLog{next: tablestream.Commit{Number: 1}}
+		w.source.commits = &commitLog{next: streamformat.Commit{Number: 1}}
 	}
 
 	task, err := replica.Open(w.t.Context(), w, w.config(), w.withFaults(target))
@@ -207,7 +207,7 @@ func (w *worker) answer() {
 func (w *worker) sendBarrier() {
 	w.barrier++
 	for _, table := range w.source.tables {
-		w.source.send(table, tablestream.Header{Kind: tablestream.Describe, Barrier: w.barrier}, nil)
+		w.source.send(table, streamformat.Header{Kind: streamformat.Describe, Barrier: w.barrier}, nil)
 	}
 }
 

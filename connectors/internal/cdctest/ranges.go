@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // With replica.loads=ranges, a connector also runs the copiers of a worker beside its task. They write to a target in memory, from
@@ -133,23 +133,23 @@ func (w *rangeWriter) EndRange(_ context.Context, end load.RangeEnd) (wantsMore 
 	return false, nil
 }
 
-func (w *rangeWriter) Commit(context.Context) (tablestream.Receipt, error) {
+func (w *rangeWriter) Commit(context.Context) (streamformat.Receipt, error) {
 	w.connector.update(func() {
 		for number, rows := range w.rows {
 			w.connector.ranges[rangeID{w.generation, number}] = rows
 		}
 	})
-	return tablestream.Receipt{}, nil
+	return streamformat.Receipt{}, nil
 }
 
 // applyMark takes a step of a load in ranges.
-func (r *Tables) applyMark(topic string, t *Table, record *tablestream.Record) error {
+func (r *Tables) applyMark(topic string, t *Table, record *streamformat.Record) error {
 	switch step := record.Ranges.Step; {
-	case step == tablestream.StepBegin:
+	case step == streamformat.StepBegin:
 		*t = Table{Definition: record.Definition, Loads: t.Loads, position: record.Position}
 		t.generation, t.isInRanges = record.Generation, true
 		return nil
-	case step != tablestream.StepEnd || record.Generation != t.generation:
+	case step != streamformat.StepEnd || record.Generation != t.generation:
 		return nil
 	}
 
@@ -162,7 +162,7 @@ func (r *Tables) applyMark(topic string, t *Table, record *tablestream.Record) e
 			return fmt.Errorf("the load has ended without range %d", number)
 		}
 
-		block := &tablestream.Record{Header: tablestream.Header{Kind: tablestream.Block}, Definition: t.Definition, Data: rows}
+		block := &streamformat.Record{Header: streamformat.Header{Kind: streamformat.Block}, Definition: t.Definition, Data: rows}
 		if _, err := t.stage(block); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Null is the text of null in the rows of a [Table].
@@ -35,15 +36,15 @@ type Table struct {
 	IsDropped  bool
 
 	rows, staged map[string][]row // by their keys, or by all their values
-	position     tablestream.Position
+	position     streamformat.Position
 	generation   int64 // of the load that is running
 	hasChanged   bool  // since that has begun
 	needsLoad    bool
 	barrier      int64
 	movedTo      string
 
-	isInRanges bool                  // the load that is running
-	waiting    []*tablestream.Record // the changes since that has begun
+	isInRanges bool                   // the load that is running
+	waiting    []*streamformat.Record // the changes since that has begun
 }
 
 // row has the texts of values by the IDs of their columns. Null is missing.
@@ -55,9 +56,9 @@ func NewTables(c *Connector) *Tables {
 }
 
 // Signal sends a signal for the table streams.
-func (r *Tables) Signal(signal tablestream.Signal) {
+func (r *Tables) Signal(signal streamformat.Signal) {
 	data, _ := json.Marshal(signal)
-	r.connector.Signal(tablestream.SignalType, string(data))
+	r.connector.Signal(streamformat.SignalType, string(data))
 }
 
 // HasListedNoTables reports whether a task has ever said that its database has no tables.
@@ -89,7 +90,7 @@ func (r *Tables) Sync() {
 
 	for range 10 {
 		r.barrier = max(r.barrier+1, time.Now().UnixMicro())
-		r.Signal(tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: r.barrier})
+		r.Signal(streamformat.Signal{Action: streamformat.ActionBarrier, Barrier: r.barrier})
 		if err := r.awaitBarrier(); err != nil {
 			c.t.Fatalf("waiting for a barrier: %v; the tables are %+v", err, c.Statuses())
 		}
@@ -103,7 +104,7 @@ func (r *Tables) Sync() {
 		if len(topics) == 0 {
 			return
 		}
-		r.Signal(tablestream.Signal{Action: tablestream.ActionLoad, Topics: topics})
+		r.Signal(streamformat.Signal{Action: streamformat.ActionLoad, Topics: topics})
 	}
 	c.t.Fatal("the replicas keep needing loads")
 }
@@ -154,7 +155,7 @@ func (r *Tables) Fold() {
 		}
 
 		value, _ := record.Value.([]byte)
-		decoded, err := tablestream.Decode(value, nil)
+		decoded, err := streamformat.Decode(value, nil)
 		if err == nil {
 			err = r.apply(record.Topic, decoded)
 		}
@@ -174,7 +175,7 @@ func (r *Tables) Table(name string) *Table {
 	return nil
 }
 
-func (r *Tables) apply(topic string, record *tablestream.Record) error {
+func (r *Tables) apply(topic string, record *streamformat.Record) error {
 	d, t := record.Definition, r.byTopic[topic]
 	former, isFree := r.byTopic[d.FormerTopic], t == nil || t.rows == nil
 	if former != nil && former.movedTo == topic && former.rows != nil && isFree {
@@ -186,31 +187,31 @@ func (r *Tables) apply(topic string, record *tablestream.Record) error {
 	}
 	r.byTopic[topic] = t
 
-	switch isEnd := record.Kind == tablestream.Drop || record.Kind == tablestream.Invalid; {
+	switch isEnd := record.Kind == streamformat.Drop || record.Kind == streamformat.Invalid; {
 	case record.Ranges != nil:
 		return r.applyMark(topic, t, record)
-	case t.isInRanges && (record.Kind == tablestream.Changes || record.Kind == tablestream.Truncate):
+	case t.isInRanges && (record.Kind == streamformat.Changes || record.Kind == streamformat.Truncate):
 		t.waiting = append(t.waiting, record)
 		return nil
 	case t.isInRanges && isEnd && record.Position.Compare(t.position) <= 0:
 		return nil
-	case record.Kind == tablestream.Describe && record.LoadsFor != "":
+	case record.Kind == streamformat.Describe && record.LoadsFor != "":
 		return nil
 	case t.isInRanges: // the source has given the load up
 		t.isInRanges, t.waiting, t.generation, t.needsLoad = false, nil, 0, true
 	}
 
 	switch record.Kind {
-	case tablestream.LoadBegin:
+	case streamformat.LoadBegin:
 		if record.Generation == 0 || r.generations[record.Generation] {
 			return fmt.Errorf("the generation %d is not new", record.Generation)
 		}
 		r.generations[record.Generation] = true
 		*t = Table{Definition: d, Loads: t.Loads, staged: map[string][]row{}, position: record.Position, generation: record.Generation}
 		return nil
-	case tablestream.Block, tablestream.LoadEnd:
+	case streamformat.Block, streamformat.LoadEnd:
 		return t.applyLoad(record)
-	case tablestream.Changes:
+	case streamformat.Changes:
 		return t.applyChanges(record)
 	}
 
@@ -219,11 +220,11 @@ func (r *Tables) apply(topic string, record *tablestream.Record) error {
 		return nil
 	}
 	switch t.position = record.Position; record.Kind {
-	case tablestream.Drop:
+	case streamformat.Drop:
 		t.IsDropped, t.generation, t.movedTo = true, 0, record.MovedTo
-	case tablestream.Invalid:
+	case streamformat.Invalid:
 		t.needsLoad, t.generation = true, 0
-	case tablestream.Truncate:
+	case streamformat.Truncate:
 		t.follow(d)
 		clear(t.current())
 	default:
@@ -302,7 +303,7 @@ func (t *Table) keyOf(r row) string {
 	return fmt.Sprintf("%q", key)
 }
 
-func (t *Table) applyLoad(record *tablestream.Record) error {
+func (t *Table) applyLoad(record *streamformat.Record) error {
 	if record.Generation != t.generation {
 		return nil
 	}
@@ -312,7 +313,7 @@ func (t *Table) applyLoad(record *tablestream.Record) error {
 	if record.Position.Compare(t.position) > 0 {
 		t.position = record.Position
 	}
-	if record.Kind == tablestream.LoadEnd {
+	if record.Kind == streamformat.LoadEnd {
 		t.rows, t.staged, t.generation, t.Loads = t.staged, nil, 0, t.Loads+1
 		return nil
 	}
@@ -328,7 +329,7 @@ func (t *Table) applyLoad(record *tablestream.Record) error {
 }
 
 // stage adds the rows of a block to the load, and counts them.
-func (t *Table) stage(record *tablestream.Record) (count int, _ error) {
+func (t *Table) stage(record *streamformat.Record) (count int, _ error) {
 	hasKey := len(t.Definition.Key) > 0
 	for c, err := range record.All() {
 		r, decodeErr := decodeRow(record.Definition, c)
@@ -347,8 +348,8 @@ func (t *Table) stage(record *tablestream.Record) (count int, _ error) {
 	return count, nil
 }
 
-func (t *Table) applyChanges(record *tablestream.Record) error {
-	var last tablestream.Position
+func (t *Table) applyChanges(record *streamformat.Record) error {
+	var last streamformat.Position
 	for c, err := range record.All() {
 		r, decodeErr := decodeRow(record.Definition, c)
 		if err := errors.Join(err, decodeErr); err != nil {
@@ -371,18 +372,18 @@ func (t *Table) applyChanges(record *tablestream.Record) error {
 	return nil
 }
 
-func (t *Table) applyChange(c *tablestream.Change, r row) error {
+func (t *Table) applyChange(c *streamformat.Change, r row) error {
 	rows, key := t.current(), t.keyOf(r)
 	old := rows[key]
 
 	switch hasKey := len(t.Definition.Key) > 0; {
-	case !hasKey && c.Op == tablestream.Update:
+	case !hasKey && c.Op == streamformat.Update:
 		return errors.New("a table without a key has an update")
-	case !hasKey && c.Op == tablestream.Insert:
+	case !hasKey && c.Op == streamformat.Insert:
 		rows[key] = append(old, r)
 	case !hasKey && len(old) == 0 && t.generation == 0:
 		return fmt.Errorf("the deleted row %v does not exist", r)
-	case c.Op == tablestream.Delete:
+	case c.Op == streamformat.Delete:
 		if rows[key] = old[min(len(old), 1):]; len(rows[key]) == 0 {
 			delete(rows, key)
 		}
@@ -400,9 +401,9 @@ func (t *Table) applyChange(c *tablestream.Change, r row) error {
 	return nil
 }
 
-func decodeRow(d *tablestream.Definition, c *tablestream.Change) (row, error) {
+func decodeRow(d *tablestream.Definition, c *streamformat.Change) (row, error) {
 	columns := d.Columns
-	if c.Op == tablestream.Delete && len(d.Key) > 0 {
+	if c.Op == streamformat.Delete && len(d.Key) > 0 {
 		columns = nil
 		for _, i := range d.Key {
 			columns = append(columns, d.Columns[i])

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/test/shapetest"
 )
 
@@ -54,7 +54,7 @@ func (c *Connector) runTask(ctx context.Context, config map[string]string) error
 	}
 	defer func() { _ = task.Close(context.WithoutCancel(ctx)) }()
 
-	if config[tablestream.LoadsKey] == tablestream.InRanges {
+	if config[streamspec.LoadsKey] == streamspec.InRanges {
 		copiersCtx, stop := context.WithCancel(ctx)
 		var copiers sync.WaitGroup
 		defer copiers.Wait()

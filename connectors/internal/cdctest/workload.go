@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Workload makes random statements that both MySQL and PostgreSQL take, for tables with the integer columns id and v.
@@ -90,11 +90,11 @@ func (r *Tables) Kill(random *rand.Rand, round int) {
 	c := r.connector
 	c.t.Helper()
 	if round%2 == 0 {
-		r.Signal(tablestream.Signal{Action: tablestream.ActionLoad})
+		r.Signal(streamformat.Signal{Action: streamformat.ActionLoad})
 	}
 
 	r.barrier++
-	r.Signal(tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: r.barrier})
+	r.Signal(streamformat.Signal{Action: streamformat.ActionBarrier, Barrier: r.barrier})
 	hasBarrier := func(s connectapi.TableStatus) bool { return s.Barrier == r.barrier }
 	err := c.Await(func() bool { return slices.ContainsFunc(slices.Collect(maps.Values(c.Statuses())), hasBarrier) })
 	if err != nil {

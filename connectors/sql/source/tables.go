@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connect-api/topicrules"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqldb"
 	"github.com/penstockio/penstock/internal/format/javaregexp"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // listedTable is a table with its kind, as table.types names it.
@@ -27,7 +27,7 @@ type listedTable struct {
 func listTables(ctx context.Context, s *session) (tables []listedTable, err error) {
 	err = s.query(ctx, listStatement(s.db.Dialect), nil, func(row [][]byte) error {
 		name := sqldb.TableName{Catalog: string(row[0]), Schema: string(row[1]), Table: string(row[2])}
-		if name.Table != tablestream.CutoverTable {
+		if name.Table != streamspec.CutoverTable {
 			tables = append(tables, listedTable{name, string(row[3])})
 		}
 		return nil

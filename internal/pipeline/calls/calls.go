@@ -1,20 +1,11 @@
-// Package calls has the typed requests that a worker makes in a session with a plugin.
-//
-// A [Method] joins the name of a request with the types of its arguments and its result. The packages plans and cutovers declare
-// theirs. A plugin lists what it serves in a [Router]. Reads, loads and the objects of a database are whole protocols, in the packages
-// tablescan, load and dbobjects, and a router takes each under one name.
-//
-// On the wire, all requests have the forms that released plugins know. Only wire.go knows how to tell those apart.
 package calls
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
 )
 
 // Name names a request, or all requests of a protocol.
@@ -35,7 +26,7 @@ type Method[Args, Result any] struct{ Name Name }
 
 // Call makes a request. After an error that is no [tablescan.Problem], the session can only be closed.
 func (m Method[Args, Result]) Call(ctx context.Context, session connectapi.Scanner, args Args) (result Result, _ error) {
-	request, err := encodeRequest(m.Name, args)
+	request, err := EncodeRequest(m.Name, args)
 	if err != nil {
 		return result, err
 	}
@@ -52,8 +43,8 @@ func (m Method[Args, Result]) Call(ctx context.Context, session connectapi.Scann
 func (m Method[Args, Result]) Handle(r Router, do func(context.Context, Args) (Result, error)) {
 	r[m.Name] = func(ctx context.Context, request []byte, _ func([]byte) error) ([]byte, error) {
 		var args Args
-		if err := json.Unmarshal(request, &args); err != nil {
-			return nil, fmt.Errorf("reading the request %s: %w", m.Name, err)
+		if err := DecodeRequest(request, &args); err != nil {
+			return nil, err
 		}
 		return encodeResponse(do(ctx, args))
 	}
@@ -66,13 +57,6 @@ type Handler func(ctx context.Context, request []byte, send func([]byte) error) 
 func WithoutRows(serve func(context.Context, []byte) ([]byte, error)) Handler {
 	return func(ctx context.Context, request []byte, _ func([]byte) error) ([]byte, error) {
 		return serve(ctx, request)
-	}
-}
-
-// OfReads returns the handler for the protocol [Reads].
-func OfReads(handle tablescan.Handler) Handler {
-	return func(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
-		return tablescan.Serve(ctx, request, send, handle)
 	}
 }
 

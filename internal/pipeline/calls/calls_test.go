@@ -14,44 +14,35 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/load/loadmagic"
 )
 
-func TestTypedRequestsAndReleasedMessagesUnderstandEachOther(t *testing.T) {
-	want := []tablescan.Sequence{{Column: "id", Next: "7"}}
-	var got []tablescan.Sequence
-	typed := calls.Router{}
-	cutovers.SetSequences.Handle(typed, func(_ context.Context, s cutovers.Sequences) (calls.None, error) {
-		got = s.Sequences
-		return calls.None{}, tablescan.ErrMissing
+func TestAMethodPassesItsArgumentsItsResultAndItsProblem(t *testing.T) {
+	want := cutovers.Sequences{Sequences: []tablescan.Sequence{{Column: "id", Next: "7"}}}
+	router := calls.Router{}
+	cutovers.ReadSequences.Handle(router, func(context.Context, calls.None) (cutovers.Sequences, error) { return want, nil })
+	cutovers.SetSequences.Handle(router, func(_ context.Context, s cutovers.Sequences) (calls.None, error) {
+		return calls.None{}, fmt.Errorf("%w: %v", tablescan.ErrAltered, s.Sequences[0].Next)
 	})
-	serveAsReleased := calls.OfReads(func(_ context.Context, r *tablescan.Request, _ *tablescan.Output) (tablescan.Result, error) {
-		if r.Op == tablescan.OpSequences {
-			return tablescan.Result{Sequences: got}, nil
-		}
-		return tablescan.Result{}, fmt.Errorf("%w: %v", tablescan.ErrAltered, r.Sequences[0].Next)
-	})
-	released := calls.Router{"sequences": serveAsReleased, "set-sequences": serveAsReleased}
 
-	if err := (tablescan.Client{Scanner: typed}).SetSequences(t.Context(), want); !errors.Is(err, tablescan.ErrMissing) {
-		t.Errorf("a released worker gets the error %v", err)
+	read, err := cutovers.ReadSequences.Call(t.Context(), router, calls.None{})
+	if err != nil || !slices.Equal(read.Sequences, want.Sequences) {
+		t.Fatalf("the result is %v and %v", read, err)
 	}
-	read, err := cutovers.ReadSequences.Call(t.Context(), released, calls.None{})
-	if err != nil || !slices.Equal(read.Sequences, want) {
-		t.Fatalf("a released plugin returns %v and %v", read, err)
-	}
-	_, err = cutovers.SetSequences.Call(t.Context(), released, read)
+	_, err = cutovers.SetSequences.Call(t.Context(), router, read)
 	if !errors.Is(err, tablescan.ErrAltered) || !strings.HasSuffix(err.Error(), ": 7") {
-		t.Errorf("a released plugin returns the error %v", err)
+		t.Errorf("the problem arrives as %v", err)
+	}
+	if _, err := cutovers.HandOver.Call(t.Context(), router, calls.None{}); err == nil {
+		t.Error("a request without a handler succeeds")
 	}
 }
 
-func TestEachRequestHasOneName(t *testing.T) {
+func TestEachRequestBeginsWithItsName(t *testing.T) {
 	for request, want := range map[string]calls.Name{
-		loadmagic.Prefix + "x":             calls.Loads,
-		`{"op":"objects/dump"}`:            calls.Objects,
-		`{"op":"digests"}`:                 calls.Reads,
-		`{"x":{"op":"rows"}, "op":"plan"}`: "plan",
-		`{"op":1}`:                         "",
-		`{"x`:                              "",
-		"":                                 "",
+		loadmagic.Prefix + "x\n":          calls.Loads,
+		"reads\n" + `{"op":"digests"}`:    calls.Reads,
+		"plan\n{}":                        "plan",
+		`{"op":"plan"}`:                   "",
+		strings.Repeat("x", 100) + "\n{}": "",
+		"":                                "",
 	} {
 		if got := calls.NameOf([]byte(request)); got != want {
 			t.Errorf("%q has the name %q, want %q", request, got, want)

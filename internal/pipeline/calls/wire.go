@@ -7,59 +7,36 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/load/loadmagic"
 )
-
-// A message of a load has a prefix of its own. Any other request is a JSON object whose member op has its name, beside its
-// arguments. The response has the members of the result, or the member problem.
-
-var opsOfReads = []tablescan.Op{
-	tablescan.OpOpen, tablescan.OpDigests, tablescan.OpRows, tablescan.OpLimit, tablescan.OpFindKey, tablescan.OpRangeRows,
-	tablescan.OpWatch, tablescan.OpChanged, tablescan.OpBarrier, tablescan.OpCommitted, tablescan.OpRepair, tablescan.OpLoad,
-	tablescan.OpNextCascade, tablescan.OpEndCascade, tablescan.OpAwaitCascades,
-}
 
 // NameOf returns the name of a request, or "" if it has none.
 func NameOf(request []byte) Name {
-	if loadmagic.Has(request) {
-		return Loads
+	const maxNameBytes = 64 // a request may have megabytes
+	name, _, hasName := bytes.Cut(request[:min(len(request), maxNameBytes+1)], []byte{'\n'})
+	if !hasName {
+		return ""
 	}
-
-	op := opOf(request)
-	switch {
-	case strings.HasPrefix(op, "objects/"):
-		return Objects
-	case slices.Contains(opsOfReads, tablescan.Op(op)):
-		return Reads
-	}
-	return Name(op)
+	return Name(name)
 }
 
-// opOf reads no further than to the member op, which usually comes first. A request may have megabytes.
-func opOf(request []byte) (op string) {
-	in := json.NewDecoder(bytes.NewReader(request))
-	for _, err := in.Token(); err == nil && in.More(); err = in.Decode(new(json.RawMessage)) {
-		if member, _ := in.Token(); member == "op" && in.Decode(&op) == nil {
-			return op
-		}
-	}
-	return ""
-}
-
-func encodeRequest(name Name, args any) ([]byte, error) {
-	members, err := json.Marshal(args)
+// EncodeRequest returns the request with a name and some arguments.
+func EncodeRequest(name Name, args any) ([]byte, error) {
+	body, err := json.Marshal(args)
 	if err != nil {
 		return nil, err
 	}
+	return slices.Concat([]byte(name+"\n"), body), nil
+}
 
-	request := fmt.Appendf(nil, `{"op":%q`, name)
-	if string(members) != "{}" {
-		request = append(request, ',')
+// DecodeRequest reads the arguments of a request.
+func DecodeRequest(request []byte, args any) error {
+	name, body, _ := bytes.Cut(request, []byte{'\n'})
+	if err := json.Unmarshal(body, args); err != nil {
+		return fmt.Errorf("reading the request %.40q: %w", name, err)
 	}
-	return append(request, members[1:]...), nil
+	return nil
 }
 
 type refusal struct {

@@ -11,6 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 )
 
 func parse(t *testing.T, name string) *Type {
@@ -145,7 +146,7 @@ func TestRandomDecimalsAgreeWithExactFractions(t *testing.T) {
 		if got, _ := new(big.Rat).SetString(stored); fits != (err == nil) || fits && got.Cmp(want) != 0 {
 			t.Fatalf("%s as decimal(%d,%d) gives %s, %v", text, precision, scale, stored, err)
 		}
-		proposed, _ := DecimalFor(Widen(tablescan.Digits{}, text))
+		proposed, _ := DecimalFor(Widen(plans.Digits{}, text))
 		if _, err := convert(t, "numeric", text, proposed, false); err != nil {
 			t.Fatalf("the proposed %s does not hold %s: %v", proposed, text, err)
 		}

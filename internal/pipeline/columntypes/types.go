@@ -43,7 +43,7 @@ var schemas = []struct {
 	{"decimal", connectapi.NewStruct("io.debezium.data.VariableScaleDecimal").Version(1).Parameter(typeParameter, "NUMERIC").
 		Field("scale", connectapi.Int32Schema).Field("value", connectapi.BytesSchema).Optional().MustBuild()},
 
-	// Its parameter tells a text from a hash, see tablestream.Hiding.
+	// Its parameter tells a text from a hash, see streamspec.Hiding.
 	{"text string varchar char inet", connectapi.OptionalStringSchema.Builder().Parameter(typeParameter, "STRING").MustBuild()},
 	{"binary varbinary bytea blob bytes", connectapi.OptionalBytesSchema},
 	{"uuid", logical(connectapi.TypeString, "data.Uuid")},

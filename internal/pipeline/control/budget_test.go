@@ -8,7 +8,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -217,7 +217,7 @@ func TestTheChangesOfAFinishedLoadCountAtTheEndOfTheBudget(t *testing.T) {
 func TestTheSinksKeepTheNamesThatEarlierRulesHaveGiven(t *testing.T) {
 	before := api.Pipeline{Tables: []api.TableRule{{Match: "users", To: "clients"}, {Match: "a", To: "b"}, {Match: "*"}}}
 	after := api.Pipeline{Tables: []api.TableRule{{Match: "users"}, {Match: "a", To: "b"}}}
-	configs := map[string]map[string]string{"shop.copy": {tablestream.HidingKey: `{"former_names": ["customers"]}`}}
+	configs := map[string]map[string]string{"shop.copy": {streamspec.HidingKey: `{"former_names": ["customers"]}`}}
 
 	if got := FindFormerNames(before, after, configs).Streams; !slices.Equal(got, []string{"clients", "customers"}) {
 		t.Errorf("the former names are %q", got)

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -13,7 +13,7 @@ func TestAClaimIsRenewedOnlyForANewTargetOrOtherAdoptedTables(t *testing.T) {
 	with := func(adopted ...string) api.Pipeline {
 		return api.Pipeline{Name: "shop", Targets: map[string]api.PipelineTarget{"lake": {Adopt: adopted}}}
 	}
-	stored := map[string]map[string]string{"shop.lake": {tablestream.ClaimKey: "5/job"}}
+	stored := map[string]map[string]string{"shop.lake": {streamformat.ClaimKey: "5/job"}}
 
 	for name, c := range map[string]struct {
 		before, after api.Pipeline

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
@@ -25,12 +25,12 @@ func (f Forecast) addCollisions(plan *api.PipelinePlan) {
 }
 
 func findCollisions(
-	style namestyle.Style, tables []tablescan.PlannedTable, replicas map[string]tablescan.PlannedReplica,
+	style namestyle.Style, tables []plans.PlannedTable, replicas map[string]plans.PlannedReplica,
 ) (messages []string) {
-	tableOf := map[string]tablescan.PlannedTable{}
+	tableOf := map[string]plans.PlannedTable{}
 	for _, t := range tables {
 		replica := replicas[t.Topic]
-		if t.Definition == nil || replica.Table == "" || replica.Action == tablescan.ActionPause {
+		if t.Definition == nil || replica.Table == "" || replica.Action == plans.ActionPause {
 			continue
 		}
 

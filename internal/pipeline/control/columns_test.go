@@ -6,8 +6,9 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
@@ -64,11 +65,11 @@ func TestOnlyAnEditThatHidesConcernsWaitingChanges(t *testing.T) {
 }
 
 func TestANameOfAnAddedColumnIsACollision(t *testing.T) {
-	var planned tablescan.PlannedTable
+	var planned plans.PlannedTable
 	planned.Definition = &tablestream.Definition{Columns: []tablestream.Column{{Name: "_OP"}, {Name: "_Deleted"}}}
-	history := tablescan.PlannedReplica{Table: "t", Columns: []tablescan.ReplicaColumn{{Name: "_op", Role: "op"}}}
+	history := plans.PlannedReplica{Table: "t", Columns: []plans.ReplicaColumn{{Name: "_op", Role: "op"}}}
 
-	got := findCollisions("lower", []tablescan.PlannedTable{planned}, map[string]tablescan.PlannedReplica{"": history})
+	got := findCollisions("lower", []plans.PlannedTable{planned}, map[string]plans.PlannedReplica{"": history})
 
 	if len(got) != 1 || !strings.Contains(got[0], "_op (which Penstock adds) and _OP") {
 		t.Errorf("the collisions are %q", got)
@@ -83,9 +84,9 @@ func TestAProposedTypeMatchesOnlyItsColumn(t *testing.T) {
 		`{column: "public.t.no?", to`: {{Name: "no."}},
 		"also match another column":   {{Name: "a", RenamedFrom: "b"}, {Name: "b", RenamedFrom: "a"}},
 	} {
-		planned := tablescan.PlannedTable{Name: tablestream.Name{Namespace: "public", Table: "t"}}
+		planned := plans.PlannedTable{Name: tablestream.Name{Namespace: "public", Table: "t"}}
 		planned.Definition = &tablestream.Definition{Columns: columns}
-		f := Forecast{Source: &tablescan.SourcePlan{Tables: []tablescan.PlannedTable{planned}}}
+		f := Forecast{Source: &plans.SourcePlan{Tables: []plans.PlannedTable{planned}}}
 
 		if got := f.proposeDecimal(planned, columns[0]); !strings.Contains(got, want) {
 			t.Errorf("the proposal is %s, want %s", got, want)
@@ -96,9 +97,9 @@ func TestAProposedTypeMatchesOnlyItsColumn(t *testing.T) {
 func TestTheRefusalOfACopyNamesTheTableAndItsWaitingColumns(t *testing.T) {
 	var f Forecast
 	f.File.Copy.Step = "load"
-	planned := tablescan.PlannedTable{
+	planned := plans.PlannedTable{
 		Name:        tablestream.Name{Namespace: "public", Table: "t"},
-		Waiting:     []tablestream.WaitingColumn{{Name: "a", Reason: "it is new"}, {Name: "b", Reason: "it is generated"}},
+		Waiting:     []streamformat.WaitingColumn{{Name: "a", Reason: "it is new"}, {Name: "b", Reason: "it is generated"}},
 		MoreWaiting: 3,
 	}
 

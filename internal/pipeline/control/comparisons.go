@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -27,7 +27,7 @@ func WhyOnlyLoads(file api.Pipeline, target string, configs map[string]map[strin
 		return "the target gets change events"
 	case t.Mode == "history":
 		return comparisons.WhyHistory
-	case t.Consistency == tablestream.Transactional, file.IsWayBack:
+	case t.Consistency == streamspec.Transactional, file.IsWayBack:
 		return comparisons.WhyTransactions
 	case hasFullSchema(t):
 		return comparisons.WhyFullSchema

@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -24,9 +24,9 @@ func TestTheWorkerNamesEachReasonForLoads(t *testing.T) {
 		"the old way":        {target: api.PipelineTarget{Resyncs: "load"}, want: "the target has resyncs: load"},
 		"change events":      {target: api.PipelineTarget{URL: "kafka://broker"}, want: "the target gets change events"},
 		"a history":          {target: api.PipelineTarget{Mode: "history"}, want: comparisons.WhyHistory},
-		"whole transactions": {target: api.PipelineTarget{Consistency: tablestream.Transactional}, want: comparisons.WhyTransactions},
+		"whole transactions": {target: api.PipelineTarget{Consistency: streamspec.Transactional}, want: comparisons.WhyTransactions},
 		"a way back":         {file: api.Pipeline{IsWayBack: true}, want: comparisons.WhyTransactions},
-		"the full schema":    {target: api.PipelineTarget{Schema: tablestream.FullSchema}, want: comparisons.WhyFullSchema},
+		"the full schema":    {target: api.PipelineTarget{Schema: streamspec.FullSchema}, want: comparisons.WhyFullSchema},
 		"polling":            {file: api.Pipeline{Source: api.PipelineSource{Changes: "poll"}}, want: "the pipeline reads no binlog or WAL"},
 		"an earlier source":  {old: "mysql", want: "the plugin mysql is of an earlier release"},
 		"an earlier sink":    {old: "jdbc", want: "the plugin jdbc is of an earlier release"},
@@ -51,8 +51,8 @@ func TestTheWorkerNamesEachReasonForLoads(t *testing.T) {
 func TestAPlanSaysWhyATargetOnlyLoadsATableThatItsSinkWouldCompare(t *testing.T) {
 	const why = "the target has resyncs: load"
 	f := Forecast{OnlyLoads: map[string]string{"copy": why}}
-	for _, action := range []tablescan.Action{tablescan.ActionAdopt, tablescan.ActionResync} {
-		planned := f.describeReplica("copy", tablescan.PlannedReplica{Action: action, Cause: "a cause", IsCompared: true}, false)
+	for _, action := range []plans.Action{plans.ActionAdopt, plans.ActionResync} {
+		planned := f.describeReplica("copy", plans.PlannedReplica{Action: action, Cause: "a cause", IsCompared: true}, false)
 
 		if planned.IsCompared || !strings.HasPrefix(planned.Cause, "a cause") || !strings.HasSuffix(planned.Cause, ", since "+why) {
 			t.Errorf("the plan is %+v", planned)

@@ -13,10 +13,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -56,8 +57,8 @@ type Input struct {
 	Site     string // from SiteOf
 	Secret   string
 	Approved map[string]string // the values of ApprovedKey, by target
-	Skipped  map[string]string // the values of tablestream.SkippedKey, by target
-	Claims   map[string]string // the values of tablestream.ClaimKey, by target
+	Skipped  map[string]string // the values of streamspec.SkippedKey, by target
+	Claims   map[string]string // the values of streamformat.ClaimKey, by target
 	Classes  []*plugins.ConnectorClass
 
 	Predecessors []string // the ids of the deleted pipelines whose tables it may take
@@ -138,10 +139,10 @@ func (in Input) compileSource(source *features.Part) (map[string]string, error) 
 	fixed := in.commonSettings(source.Path, source.Class)
 	maps.Copy(fixed, map[string]string{
 		can.Changes.TopicPrefix.Settings()[0]:   ServerPrefix(in.File.Name, in.ID, source.Name),
-		tablestream.SecretKey:                   cmp.Or(in.File.MaskSecret, in.Secret),
-		tablestream.RulesKey:                    encodeRules(in.File),
-		tablestream.DocumentsKey:                "",
-		tablestream.HidingIDKey:                 "",
+		streamspec.SecretKey:                    cmp.Or(in.File.MaskSecret, in.Secret),
+		streamspec.RulesKey:                     encodeRules(in.File),
+		streamspec.DocumentsKey:                 "",
+		streamspec.HidingIDKey:                  "",
 		features.DebeziumTopicsKey:              "",
 		"topic.creation.default.partitions":     "1",
 		"topic.creation.default.cleanup.policy": "delete",
@@ -154,19 +155,19 @@ func (in Input) compileSource(source *features.Part) (map[string]string, error) 
 	}
 	if len(in.File.Documents) > 0 {
 		encoded, _ := json.Marshal(in.File.Documents) // texts always can be
-		fixed[tablestream.DocumentsKey] = string(encoded)
+		fixed[streamspec.DocumentsKey] = string(encoded)
 	}
 	if features.HasAggregates(in.File) {
-		fixed[tablestream.DocumentsVersionKey] = "2"
+		fixed[streamspec.DocumentsVersionKey] = "2"
 	}
 	if slices.ContainsFunc(in.File.Tables, shapesColumns) {
-		fixed[tablestream.RulesVersionKey] = "2"
+		fixed[streamspec.RulesVersionKey] = "2"
 	}
 	if in.File.MaskSecret != "" {
-		fixed[tablestream.SecretCheckKey] = "true"
+		fixed[streamspec.SecretCheckKey] = "true"
 	}
 	if hiding := in.hiding(); hiding != nil {
-		fixed[tablestream.HidingIDKey] = hiding.ID
+		fixed[streamspec.HidingIDKey] = hiding.ID
 	}
 
 	addAccess(fixed, source.Source.SSH, source.Source.Auth)
@@ -187,14 +188,14 @@ func (in Input) compileSource(source *features.Part) (map[string]string, error) 
 
 func shapesColumns(r api.TableRule) bool { return len(r.Columns)+len(r.Rename)+len(r.Extract) > 0 }
 
-// encodeRules returns the value of tablestream.RulesKey.
+// encodeRules returns the value of streamspec.RulesKey.
 func encodeRules(file api.Pipeline) string {
-	var converted []tablestream.Rule
+	var converted []streamspec.Rule
 	for _, rule := range file.Tables {
 		converted = append(converted, sourceRule(rule))
 	}
 	if len(file.Exclude)+len(file.Mask) > 0 {
-		converted = append(converted, tablestream.Rule{IsCommon: true, Exclude: file.Exclude, Mask: file.Mask})
+		converted = append(converted, streamspec.Rule{IsCommon: true, Exclude: file.Exclude, Mask: file.Mask})
 	}
 	if converted == nil {
 		return ""
@@ -218,19 +219,19 @@ func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
 	fixed := in.commonSettings(name, sink.Class)
 	maps.Copy(fixed, map[string]string{
 		"topics":                     "",
-		"topics.regex":               tablestream.TopicPattern(Prefix(in.File.Name, in.ID)),
+		"topics.regex":               streamformat.TopicPattern(Prefix(in.File.Name, in.ID)),
 		"consumer.override.group.id": "",
 		"replica.owner":              ownerOf(in.File.Name, in.ID, name),
 		ModeKey:                      cmp.Or(target.Mode, config[ModeKey]),
 		"replica.adopt":              strings.Join(target.Adopt, ","),
 		"replica.schema.changes":     in.File.SchemaChanges,
-		tablestream.AttachKey:        "",
+		streamspec.AttachKey:         "",
 		TargetKey:                    name,
 		TablesKey:                    strings.Join(target.Tables, ","),
 		ApprovedKey:                  in.Approved[name],
 	})
-	if sink.HasSetting(tablestream.ClaimKey) {
-		fixed[tablestream.ClaimKey] = in.Claims[name]
+	if sink.HasSetting(streamformat.ClaimKey) {
+		fixed[streamformat.ClaimKey] = in.Claims[name]
 	}
 	if sink.HasSetting(predecessorsKey) {
 		var owners []string
@@ -242,8 +243,8 @@ func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
 	if step := in.File.Copy.Step; step != "" {
 		fixed[copies.Key] = step
 	}
-	if target.Consistency == tablestream.Transactional {
-		fixed["topics.regex"], fixed["tasks.max"] = tablestream.TopicPatternWithCommits(Prefix(in.File.Name, in.ID)), "1"
+	if target.Consistency == streamspec.Transactional {
+		fixed["topics.regex"], fixed["tasks.max"] = streamformat.TopicPatternWithCommits(Prefix(in.File.Name, in.ID)), "1"
 	}
 	if target.Tasks > 0 {
 		fixed["tasks.max"] = strconv.Itoa(target.Tasks)
@@ -255,8 +256,8 @@ func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
 	in.addPastValues(fixed, sink)
 	in.addLayouts(fixed, sink)
 	in.addFreshness(fixed, sink)
-	if sink.Can().IsSearchIndex && sink.HasSetting(tablestream.LeaveOutKey) && features.ResolveFile(in.File).Require(features.Verify) == nil {
-		fixed[tablestream.LeaveOutKey] = "true" // the source can then send a row again by its key
+	if sink.Can().IsSearchIndex && sink.HasSetting(streamspec.LeaveOutKey) && features.ResolveFile(in.File).Require(features.Verify) == nil {
+		fixed[streamspec.LeaveOutKey] = "true" // the source can then send a row again by its key
 	}
 
 	config, err = merge(sink.Path+".config", config, target.Config, fixed)
@@ -275,14 +276,14 @@ func ownerOf(pipeline, id, target string) string { return pipeline + "/" + id + 
 // commonSettings returns the settings of all connectors that users can't change. An empty one stays unset.
 func (in Input) commonSettings(name string, class *plugins.ConnectorClass) map[string]string {
 	return map[string]string{
-		"name":                 pipelinefile.ConnectorName(in.File.Name, name),
-		"connector.class":      class.Name,
-		"key.converter":        byteConverter,
-		"value.converter":      byteConverter,
-		"transforms":           "",
-		"errors.tolerance":     "", // a skipped record would be rows that are missing
-		runtime.OwnerKey:       "",
-		tablestream.EnabledKey: "true",
+		"name":                pipelinefile.ConnectorName(in.File.Name, name),
+		"connector.class":     class.Name,
+		"key.converter":       byteConverter,
+		"value.converter":     byteConverter,
+		"transforms":          "",
+		"errors.tolerance":    "", // a skipped record would be rows that are missing
+		runtime.OwnerKey:      "",
+		streamspec.EnabledKey: "true",
 	}
 }
 

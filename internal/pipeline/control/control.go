@@ -9,8 +9,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -100,7 +100,7 @@ func (s State) followFailures(f Flow) map[Key]string {
 }
 
 // Request returns the signal for a barrier that a user waits for. Later steps see to it that it reaches all tables.
-func Request(s State, f Flow, now time.Time) (State, tablestream.Signal) {
+func Request(s State, f Flow, now time.Time) (State, streamformat.Signal) {
 	s.resendDelay = 0
 	signal := s.sendBarrier(f, now)
 	s.requested = s.Barrier
@@ -109,7 +109,7 @@ func Request(s State, f Flow, now time.Time) (State, tablestream.Signal) {
 
 // Step returns the next state, and the signals that the source has to get, in their order. If it can't be given them, the caller
 // keeps the earlier state.
-func Step(s State, f Flow, now time.Time) (State, []tablestream.Signal) {
+func Step(s State, f Flow, now time.Time) (State, []streamformat.Signal) {
 	if !f.Source.IsRunning {
 		return s, nil
 	}
@@ -201,14 +201,14 @@ type plan struct {
 	compared   map[string][]string // the same for those that may get a comparison instead
 	reasons    map[string]string   // by topic
 
-	scoped       []tablestream.Signal     // see scopes.go
+	scoped       []streamformat.Signal    // see scopes.go
 	awaitsOthers func(barrier int64) bool // see sharedloads.go; for the present table
 	sharingWait  time.Duration
 }
 
 // decide returns the next state of a table. sink is the zero value if the target has not reported it.
 func (p *plan) decide(key Key, t tableState, source, sink connectapi.TableStatus, requested int64) tableState {
-	isBeingLoaded := tablestream.NamesTarget(source.LoadsFor, key.Target) // the source sends the last barrier again afterwards
+	isBeingLoaded := streamformat.NamesTarget(source.LoadsFor, key.Target) // the source sends the last barrier again afterwards
 	switch isReported := sink.Topic != ""; {
 	case sink.State == connectapi.TablePaused:
 		return t
@@ -287,7 +287,7 @@ func (p *plan) barrierTopics(f Flow) (topics []string) {
 }
 
 // loadSignals returns the signals for the plan's loads and comparisons.
-func (p *plan) loadSignals() []tablestream.Signal {
+func (p *plan) loadSignals() []streamformat.Signal {
 	compared := p.signalsFor(p.compared)
 	for i := range compared {
 		compared[i].MayCompare = true
@@ -296,7 +296,7 @@ func (p *plan) loadSignals() []tablestream.Signal {
 }
 
 // signalsFor returns one signal for all tables that the same targets need. loads has the targets by topic.
-func (p *plan) signalsFor(loads map[string][]string) (signals []tablestream.Signal) {
+func (p *plan) signalsFor(loads map[string][]string) (signals []streamformat.Signal) {
 	topicsOf := map[string][]string{}
 	for _, topic := range slices.Sorted(maps.Keys(loads)) {
 		targets := fmt.Sprintf("%q", loads[topic])
@@ -309,8 +309,8 @@ func (p *plan) signalsFor(loads map[string][]string) (signals []tablestream.Sign
 			if reason == "" || slices.ContainsFunc(topics, func(topic string) bool { return p.reasons[topic] != reason }) {
 				reason = "a target needs all rows"
 			}
-			signals = append(signals, tablestream.Signal{
-				Action:  tablestream.ActionLoad,
+			signals = append(signals, streamformat.Signal{
+				Action:  streamformat.ActionLoad,
 				Topics:  topics,
 				Targets: loads[topics[0]],
 				Reason:  shortReason(reason),
@@ -328,7 +328,7 @@ func shortReason(reason string) string {
 const UserReason = topicspec.UserReason
 
 // LoadSignals returns the signals for loads that a user asks for. It has the targets by topic.
-func LoadSignals(targets map[string][]string) []tablestream.Signal {
+func LoadSignals(targets map[string][]string) []streamformat.Signal {
 	p := plan{loads: targets, reasons: map[string]string{}}
 	for topic := range targets {
 		p.reasons[topic] = UserReason
@@ -336,7 +336,7 @@ func LoadSignals(targets map[string][]string) []tablestream.Signal {
 	return p.loadSignals()
 }
 
-func (s *State) sendBarrier(f Flow, now time.Time) tablestream.Signal {
+func (s *State) sendBarrier(f Flow, now time.Time) streamformat.Signal {
 	s.Barrier = max(s.Barrier+1, now.UnixMilli())
 	for _, side := range append([]Side{f.Source}, f.Targets...) {
 		for _, table := range side.Tables {
@@ -353,7 +353,7 @@ func (s *State) sendBarrier(f Flow, now time.Time) tablestream.Signal {
 	}
 	s.resendDelay = min(max(2*s.resendDelay, firstResendDelay), longest)
 	s.postponeResend(f, now)
-	return tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: s.Barrier}
+	return streamformat.Signal{Action: streamformat.ActionBarrier, Barrier: s.Barrier}
 }
 
 func (s *State) postponeResend(f Flow, now time.Time) {

@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -23,7 +24,7 @@ type world struct {
 	state State
 	flow  Flow
 
-	signals   []tablestream.Signal // that the source has not read
+	signals   []streamformat.Signal // that the source has not read
 	unread    map[Key][]record
 	needsLoad map[Key]bool
 	isBroken  map[Key]bool // no load helps
@@ -36,7 +37,7 @@ type world struct {
 type record struct{ barrier int64 }
 
 func topicOf(table string) string {
-	return tablestream.TopicOf("p", tablestream.Name{Namespace: "db", Table: table})
+	return streamformat.TopicOf("p", tablestream.Name{Namespace: "db", Table: table})
 }
 
 func newWorld(t *testing.T, tables ...string) *world {
@@ -88,7 +89,7 @@ func (w *world) control() {
 	}
 
 	for i, signal := range signals {
-		if isLast := i == len(signals)-1; isLast != (signal.Action == tablestream.ActionBarrier) || isLast && signal.Barrier <= before.Barrier {
+		if isLast := i == len(signals)-1; isLast != (signal.Action == streamformat.ActionBarrier) || isLast && signal.Barrier <= before.Barrier {
 			w.t.Fatalf("after barrier %d come %+v, which must end with one higher barrier", before.Barrier, signals)
 		}
 		for _, topic := range signal.Topics {
@@ -118,7 +119,7 @@ func (w *world) readSignal() {
 	for _, key := range w.keys() {
 		switch table := w.flow.Source.Tables[key.Topic]; {
 		case table.State == connectapi.TablePaused:
-		case signal.Action == tablestream.ActionBarrier:
+		case signal.Action == streamformat.ActionBarrier:
 			table.Barrier = signal.Barrier
 			w.flow.Source.Tables[key.Topic] = table
 			if len(signal.Topics) == 0 || slices.Contains(signal.Topics, key.Topic) {
@@ -201,7 +202,7 @@ func TestTablesConvergeWhateverIsLostOrRestarted(t *testing.T) {
 			case n < 98: // another leader, whose clock is ahead
 				w.state, w.now = State{}, w.now.Add(time.Second)
 			default:
-				var signal tablestream.Signal
+				var signal streamformat.Signal
 				w.state, signal = Request(w.state, w.flow, w.now)
 				w.signals = append(w.signals, signal)
 			}
@@ -347,7 +348,7 @@ func TestAResyncSendsNoBarrierThroughOtherTablesOfALakeUnlessAUserWaits(t *testi
 
 func TestNamesWithDotsAreMatched(t *testing.T) {
 	for _, name := range []tablestream.Name{{Namespace: "a.b", Table: "c"}, {Namespace: "a", Table: "b.c"}, {Namespace: "Ä", Table: "x y"}} {
-		if got := (Flow{Prefix: "p"}).NameOf(connectapi.TableStatus{Topic: tablestream.TopicOf("p", name), Table: name.String()}); got != name {
+		if got := (Flow{Prefix: "p"}).NameOf(connectapi.TableStatus{Topic: streamformat.TopicOf("p", name), Table: name.String()}); got != name {
 			t.Errorf("got %#v, want %#v", got, name)
 		}
 	}
@@ -360,7 +361,7 @@ func TestATargetThatRefusesEachLoadGetsNoFurtherOneUntilAnEdit(t *testing.T) {
 		for range 24 * 60 {
 			sink.Barrier, w.now = w.state.Barrier, w.now.Add(time.Minute)
 			w.sink("all").Tables = map[string]connectapi.TableStatus{topic: sink}
-			var signals []tablestream.Signal
+			var signals []streamformat.Signal
 			if w.state, signals = Step(w.state, w.flow, w.now); len(signals) > 1 {
 				loads++
 			}

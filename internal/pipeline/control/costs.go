@@ -9,8 +9,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -32,7 +32,7 @@ const (
 )
 
 func isAuto(config map[string]string) bool {
-	budget, _ := strconv.Atoi(config[tablestream.WriteBudgetKey]) // 0 if it is not set
+	budget, _ := strconv.Atoi(config[streamspec.WriteBudgetKey]) // 0 if it is not set
 	return budget > 0
 }
 
@@ -41,7 +41,7 @@ func budgetOf(config map[string]string) float64 {
 	if !isAuto(config) {
 		return WriteBudget
 	}
-	budget, _ := strconv.Atoi(config[tablestream.WriteBudgetKey])
+	budget, _ := strconv.Atoi(config[streamspec.WriteBudgetKey])
 	tasks, _ := strconv.Atoi(config["tasks.max"]) // 0 if it is not set
 	return float64(budget * max(tasks, 1))
 }
@@ -92,7 +92,7 @@ func (f Forecast) addWrites(plan *api.PipelinePlan) {
 }
 
 func (f Forecast) planWrites(target string, config map[string]string, can *connectapi.Capabilities) api.PlannedWrites {
-	rules, _ := tablestream.ParseFreshnessRules(config[tablestream.FreshnessRulesKey]) // the pipeline has written them
+	rules, _ := streamspec.ParseFreshnessRules(config[streamspec.FreshnessRulesKey]) // the pipeline has written them
 	perMinute := func(tables int, interval time.Duration) float64 {
 		return float64(tables*can.WritesPerCommit) / interval.Minutes()
 	}
@@ -103,7 +103,7 @@ func (f Forecast) planWrites(target string, config map[string]string, can *conne
 			continue
 		}
 		hasLargeTable = hasLargeTable || t.Size.Bytes > largeRewrite
-		if own := tablestream.FreshnessOf(rules, t.Name); own > 0 {
+		if own := streamspec.FreshnessOf(rules, t.Name); own > 0 {
 			ofRules += perMinute(1, own)
 		} else {
 			others++
@@ -135,5 +135,5 @@ func commitInterval(config map[string]string, can *connectapi.Capabilities) time
 		}
 		return time.Duration(max(number, 0)) * time.Millisecond
 	}
-	return cmp.Or(read(tablestream.FreshnessKey), read(can.CommitIntervalSetting), usualInterval)
+	return cmp.Or(read(streamspec.FreshnessKey), read(can.CommitIntervalSetting), usualInterval)
 }

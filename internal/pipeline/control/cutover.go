@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -86,7 +87,7 @@ func isDataLoss(c api.ConditionGroup) bool { return c.Severity == connectapi.Sev
 
 // isOfReplacement also counts the values in _originals, since a cutover drops that column.
 func isOfReplacement(c api.ConditionGroup) bool {
-	return c.Code == tablestream.CodeReplacedAsAllowed || c.Code == tablestream.CodeValuesInOriginals || isDataLoss(c) && slices.Contains([]string{
+	return c.Code == streamformat.CodeReplacedAsAllowed || c.Code == streamformat.CodeValuesInOriginals || isDataLoss(c) && slices.Contains([]string{
 		table.CodeNotFinite, table.CodeNULCharacter, table.CodeDateOutOfRange, table.CodeInvalidDate, table.CodeNotTimeOfDay,
 		table.CodeTooManyDigits, table.CodeShapeChanged, table.CodeJSONChanged, table.CodeValueRounded, "value-replaced",
 	}, c.Code)

@@ -14,9 +14,9 @@ import (
 
 func TestASourceIsQuietOnlyWithoutChangesAndOpenWrites(t *testing.T) {
 	orders := tablestream.Name{Namespace: "shop", Table: "orders"}
-	first := tablescan.Activity{Task: 1, Changes: 5, LastTable: orders}
+	first := cutovers.Writes{Task: 1, Changes: 5, LastTable: orders}
 
-	for want, later := range map[string]tablescan.Activity{
+	for want, later := range map[string]cutovers.Writes{
 		"<nil>":                             first,
 		"table shop.orders has had changes": {Task: 1, Changes: 6, LastTable: orders},
 		"written table shop.orders is open": {Task: 1, Changes: 5, OpenTable: orders},

@@ -8,11 +8,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 )
@@ -24,13 +25,13 @@ const jsonConverter = "org.apache.kafka.connect.json.JsonConverter"
 
 // addDetails makes the source send what the targets for change events need.
 func (in Input) addDetails(fixed map[string]string, source *features.Part) {
-	fixed[tablestream.DetailsKey] = ""
+	fixed[streamspec.DetailsKey] = ""
 	for _, target := range in.File.Targets {
 		switch {
 		case target.HasOldValues:
-			fixed[tablestream.DetailsKey] = tablestream.OldRowDetails
-		case pipelinefile.GetsEvents(target) && source.HasSetting(tablestream.DetailsKey):
-			fixed[tablestream.DetailsKey] = cmp.Or(fixed[tablestream.DetailsKey], tablestream.BasicDetails)
+			fixed[streamspec.DetailsKey] = streamspec.OldRowDetails
+		case pipelinefile.GetsEvents(target) && source.HasSetting(streamspec.DetailsKey):
+			fixed[streamspec.DetailsKey] = cmp.Or(fixed[streamspec.DetailsKey], streamspec.BasicDetails)
 		}
 	}
 }
@@ -94,7 +95,7 @@ func (in Input) compileEventWriter(part *features.Part) (map[string]string, erro
 	fixed := in.commonSettings(name, writer.Class)
 	maps.Copy(fixed, map[string]string{
 		"topics":                     "",
-		"topics.regex":               tablestream.TopicPattern(Prefix(in.File.Name, in.ID)),
+		"topics.regex":               streamformat.TopicPattern(Prefix(in.File.Name, in.ID)),
 		"consumer.override.group.id": "",
 		eventspec.Key:                in.eventSpecOf(name).String(),
 		TargetKey:                    name,
@@ -132,9 +133,9 @@ func (in Input) compileFollower(sink *features.Part) (map[string]string, error) 
 		"value.converter":            jsonConverter,
 		"consumer.override.group.id": "",
 		runtime.OwnerKey:             "",
-		tablestream.EnabledKey:       "",
+		streamspec.EnabledKey:        "",
 		eventspec.FollowerKey:        "true",
-		tablestream.HidingKey:        encodeHiding(in.hiding()),
+		streamspec.HidingKey:         encodeHiding(in.hiding()),
 
 		"consumer.override.bootstrap.servers": "",
 

@@ -9,6 +9,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/runtime"
 )
 
@@ -102,7 +104,7 @@ func (s Side) hasSameStates(other Side) bool {
 }
 
 // CommitsTopic returns the topic that tells transactional targets where transactions end.
-func (f Flow) CommitsTopic() string { return f.Prefix + tablestream.CommitsTopicSuffix }
+func (f Flow) CommitsTopic() string { return f.Prefix + streamformat.CommitsTopicSuffix }
 
 // Key names a table in a target.
 type Key struct{ Target, Topic string }
@@ -125,9 +127,9 @@ func keeps(patterns []string, name tablestream.Name) bool {
 // its topic tells where they are joined.
 func (f Flow) NameOf(table connectapi.TableStatus) tablestream.Name {
 	if f.HasServers {
-		server, rest := tablestream.CutServer(table.Topic)
+		server, rest := streamspec.CutServer(table.Topic)
 		f.Prefix = strings.TrimSuffix(table.Topic, "."+rest)
-		table.Table = strings.TrimSuffix(table.Table, tablestream.PartName("", server))
+		table.Table = strings.TrimSuffix(table.Table, streamspec.PartName("", server))
 	}
 
 	for i, c := range table.Table {
@@ -135,11 +137,11 @@ func (f Flow) NameOf(table connectapi.TableStatus) tablestream.Name {
 			continue
 		}
 		name := tablestream.Name{Namespace: table.Table[:i], Table: table.Table[i+1:]}
-		if tablestream.TopicOf(f.Prefix, name) == table.Topic {
+		if streamformat.TopicOf(f.Prefix, name) == table.Topic {
 			return name
 		}
 	}
-	if name := (tablestream.Name{Table: table.Table}); tablestream.TopicOf(f.Prefix, name) == table.Topic {
+	if name := (tablestream.Name{Table: table.Table}); streamformat.TopicOf(f.Prefix, name) == table.Topic {
 		return name
 	}
 

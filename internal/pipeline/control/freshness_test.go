@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
@@ -66,10 +66,10 @@ func TestAutoIsTheDefaultOfANewTargetInABucket(t *testing.T) {
 	} {
 		config := lakeInput(t, keys).lakeConfig(t)
 
-		if got := config[tablestream.WriteBudgetKey]; got != want {
+		if got := config[streamspec.WriteBudgetKey]; got != want {
 			t.Errorf("with %s the budget is %q, want %q", keys, got, want)
 		}
-		if got := config[tablestream.FreshnessRulesKey]; got != `[{"match":"logs","ms":3600000},{"match":"*"}]` {
+		if got := config[streamspec.FreshnessRulesKey]; got != `[{"match":"logs","ms":3600000},{"match":"*"}]` {
 			t.Errorf("with %s the rules are %s", keys, got)
 		}
 	}
@@ -89,10 +89,10 @@ func TestAStoredTargetKeepsItsDefaultFreshness(t *testing.T) {
 		before, after := lakeInput(t, c.before), lakeInput(t, c.after)
 		after.StoredFile, after.Stored = before.File, map[string]map[string]string{"shop.lake": before.lakeConfig(t)}
 		if c.isOfEarlierRelease {
-			delete(after.Stored["shop.lake"], tablestream.WriteBudgetKey)
+			delete(after.Stored["shop.lake"], streamspec.WriteBudgetKey)
 		}
 
-		if got := after.lakeConfig(t)[tablestream.WriteBudgetKey]; got != c.want {
+		if got := after.lakeConfig(t)[streamspec.WriteBudgetKey]; got != c.want {
 			t.Errorf("%+v gives the budget %q", c, got)
 		}
 	}
@@ -118,8 +118,8 @@ func TestAPlanCountsWritesAndSaysWhatWouldSaveMuch(t *testing.T) {
 		f := Forecast{
 			File:       in.File,
 			Resolved:   in.Pipeline,
-			Source:     &tablescan.SourcePlan{Tables: make([]tablescan.PlannedTable, c.tables)},
-			Targets:    map[string]map[string]tablescan.PlannedReplica{"lake": {}},
+			Source:     &plans.SourcePlan{Tables: make([]plans.PlannedTable, c.tables)},
+			Targets:    map[string]map[string]plans.PlannedReplica{"lake": {}},
 			Connectors: map[string]map[string]string{"shop.lake": in.lakeConfig(t)},
 		}
 		f.Source.Tables[0].Size.Bytes = c.bytes
@@ -139,7 +139,7 @@ func TestTheStatusOnlySuggestsWhatATargetDoesNotHave(t *testing.T) {
 
 	fixed := CostAdvice(target, nil, lakeCapabilities)
 	target.Tables["a"] = connectapi.TableStatus{Commits: connectapi.TableCommits{RewrittenBytes: 34e6, IsPaced: true}}
-	tuned := CostAdvice(target, map[string]string{tablestream.WriteBudgetKey: "300", "vectors": "true"}, lakeCapabilities)
+	tuned := CostAdvice(target, map[string]string{streamspec.WriteBudgetKey: "300", "vectors": "true"}, lakeCapabilities)
 
 	const want = "the last commit of a has rewritten 34 MB of unchanged rows. Use vectors. With freshness: auto"
 	if len(fixed) != 2 || fixed[0].Code != CodeManyWrites || !strings.HasPrefix(fixed[1].Message, want) || len(tuned) > 0 {

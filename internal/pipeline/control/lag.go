@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -61,8 +61,8 @@ type Finding struct {
 type Finder func(target string, byTopic map[string]Search) map[string]Finding
 
 // IsChange reports whether a target lacks something until it has a record. That is not so for barriers, which a lake does not commit.
-func IsChange(h *tablestream.Header, target string) bool {
-	if h.Kind != tablestream.Describe {
+func IsChange(h *streamformat.Header, target string) bool {
+	if h.Kind != streamformat.Describe {
 		return true
 	}
 	return h.Ranges != nil && h.Ranges.Step.IsBegin() && slices.Contains(h.Targets, target)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -14,7 +14,7 @@ import (
 type lagWorld struct {
 	*world
 	key              Key
-	records          []tablestream.Header
+	records          []streamformat.Header
 	start, committed int64
 	lags             Lags
 	searches         int
@@ -33,7 +33,7 @@ func (w *lagWorld) setState(state connectapi.TableState) {
 	w.sink("all").Tables = map[string]connectapi.TableStatus{w.key.Topic: {Topic: w.key.Topic, State: state, Lag: stale}}
 }
 
-func (w *lagWorld) add(h tablestream.Header, age time.Duration) {
+func (w *lagWorld) add(h streamformat.Header, age time.Duration) {
 	h.Millis = w.now.Add(-age).UnixMilli()
 	w.records = append(w.records, h)
 }
@@ -74,8 +74,8 @@ func (w *lagWorld) expect(after, want time.Duration) {
 }
 
 var (
-	aChange  = tablestream.Header{Kind: tablestream.Changes}
-	aBarrier = tablestream.Header{Kind: tablestream.Describe, Barrier: 1}
+	aChange  = streamformat.Header{Kind: streamformat.Changes}
+	aBarrier = streamformat.Header{Kind: streamformat.Describe, Barrier: 1}
 )
 
 func TestLagIsTheAgeOfTheFirstChangeThatIsNotCommitted(t *testing.T) {
@@ -100,7 +100,7 @@ func TestLagIsTheAgeOfTheFirstChangeThatIsNotCommitted(t *testing.T) {
 func TestBarriersAndTheLoadsOfOtherTargetsAreNoLag(t *testing.T) {
 	w := newLagWorld(t)
 	w.add(aBarrier, 0)
-	w.add(tablestream.Header{Kind: tablestream.Describe, Targets: []string{"some"}, Ranges: &tablestream.RangeMark{Step: tablestream.StepBegin}}, 0)
+	w.add(streamformat.Header{Kind: streamformat.Describe, Targets: []string{"some"}, Ranges: &streamformat.RangeMark{Step: streamformat.StepBegin}}, 0)
 
 	w.expect(0, 0)
 	w.expect(time.Minute, 0)
@@ -161,7 +161,7 @@ func TestATableCountsFromTheStartOfItsLoadOrPause(t *testing.T) {
 func TestANewLeaderFindsTheStartOfALoadInItsTopic(t *testing.T) {
 	w := newLagWorld(t)
 	w.setState(connectapi.TableLoading)
-	w.add(tablestream.Header{Kind: tablestream.Describe, Targets: []string{"all"}, Ranges: &tablestream.RangeMark{Step: tablestream.StepBegin}}, time.Hour)
+	w.add(streamformat.Header{Kind: streamformat.Describe, Targets: []string{"all"}, Ranges: &streamformat.RangeMark{Step: streamformat.StepBegin}}, time.Hour)
 
 	w.expect(0, 0)
 	w.expect(time.Second, time.Hour+time.Second)

@@ -7,6 +7,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -50,7 +51,7 @@ func encodeForSink(rules []api.TableRule, hasKey func(api.TableRule) bool, conve
 }
 
 // sourceRule returns what the source gets of a rule, which is all but its layout and freshness.
-func sourceRule(r api.TableRule) (rule tablestream.Rule) {
+func sourceRule(r api.TableRule) (rule streamspec.Rule) {
 	encoded, _ := json.Marshal(r)      // texts always can be
 	_ = json.Unmarshal(encoded, &rule) // both types have the same members
 	return rule

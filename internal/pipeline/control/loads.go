@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -43,15 +43,15 @@ func whyBlocks(file api.Pipeline, configs map[string]map[string]string, capabili
 // WithLoads returns the configuration of a pipeline's source, with the way of loading that the plugins of all its connectors
 // allow. A user who has set that way keeps it.
 func WithLoads(file api.Pipeline, source map[string]string, all map[string]map[string]string, can CapabilitiesFunc) map[string]string {
-	own := pipelinefile.ForServer(file, source[tablestream.ServerKey]).Source
-	if _, isChosen := own.Config[tablestream.LoadsKey]; isChosen {
+	own := pipelinefile.ForServer(file, source[streamspec.ServerKey]).Source
+	if _, isChosen := own.Config[streamspec.LoadsKey]; isChosen {
 		return source
 	}
 
 	source = maps.Clone(source)
-	delete(source, tablestream.LoadsKey)
+	delete(source, streamspec.LoadsKey)
 	if whyBlocks(file, all, can) == "" {
-		source[tablestream.LoadsKey] = tablestream.InRanges
+		source[streamspec.LoadsKey] = streamspec.InRanges
 	}
 	return source
 }
@@ -60,11 +60,11 @@ func WithLoads(file api.Pipeline, source map[string]string, all map[string]map[s
 // know them.
 func WithOriginals(source map[string]string, all map[string]map[string]string, capabilitiesOf CapabilitiesFunc) map[string]string {
 	source = maps.Clone(source)
-	source[tablestream.OriginalsKey] = "true"
+	source[streamspec.OriginalsKey] = "true"
 
 	for _, config := range withoutFollowers(all) {
 		if can := capabilitiesOf(config); can == nil || !can.KnowsOriginals {
-			delete(source, tablestream.OriginalsKey)
+			delete(source, streamspec.OriginalsKey)
 		}
 	}
 	return source
@@ -72,7 +72,7 @@ func WithOriginals(source map[string]string, all map[string]map[string]string, c
 
 // LoadsRanges reports whether the configuration of a source makes it load tables in ranges.
 func LoadsRanges(source map[string]string) bool {
-	return strings.EqualFold(strings.TrimSpace(source[tablestream.LoadsKey]), tablestream.InRanges)
+	return strings.EqualFold(strings.TrimSpace(source[streamspec.LoadsKey]), streamspec.InRanges)
 }
 
 // IsLoading reports whether a source has queued or begun a load.

@@ -8,9 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/embedding"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -33,19 +34,19 @@ func ModelKeys(name string) (url, apiKey string) {
 
 // addModels adds the settings for the models to those of the source. EncodeModels adds the rest when their dimensions are known.
 func (in Input) addModels(fixed map[string]string) {
-	fixed[tablestream.ModelsKey] = ""
+	fixed[streamspec.ModelsKey] = ""
 	for name, m := range in.File.Models {
 		urlKey, apiKey := ModelKeys(name)
 		fixed[urlKey], fixed[apiKey] = m.URL, m.APIKey
 	}
 }
 
-// EncodeModels returns the value of tablestream.ModelsKey for some models with their dimensions.
+// EncodeModels returns the value of streamspec.ModelsKey for some models with their dimensions.
 func EncodeModels(models map[string]api.Model, dimensions map[string]int) string {
-	described := map[string]tablestream.Model{}
+	described := map[string]streamspec.Model{}
 	for name, m := range models {
 		maxCharacters := cmp.Or(m.MaxCharacters, defaultMaxCharacters)
-		described[name] = tablestream.Model{Name: m.Model, Dimensions: dimensions[name], MaxCharacters: maxCharacters}
+		described[name] = streamspec.Model{Name: m.Model, Dimensions: dimensions[name], MaxCharacters: maxCharacters}
 	}
 	text, _ := json.Marshal(described) // texts and numbers always can be
 	return string(text)
@@ -53,8 +54,8 @@ func EncodeModels(models map[string]api.Model, dimensions map[string]int) string
 
 // ModelsOf returns the models in a file and in the configuration of its source. The caller sets their function Resolve.
 func ModelsOf(file api.Pipeline, source map[string]string) map[string]embedding.Model {
-	var described map[string]tablestream.Model
-	_ = json.Unmarshal([]byte(source[tablestream.ModelsKey]), &described) // it is missing without models
+	var described map[string]streamspec.Model
+	_ = json.Unmarshal([]byte(source[streamspec.ModelsKey]), &described) // it is missing without models
 
 	models := map[string]embedding.Model{}
 	for name, m := range described {
@@ -99,7 +100,7 @@ func MayHaveVectors(file api.Pipeline, name tablestream.Name) bool {
 }
 
 // describeVectors estimates the tokens of a table from its first rows, as if all texts differed.
-func describeVectors(t tablescan.PlannedTable) (vectors []api.PlannedVector) {
+func describeVectors(t plans.PlannedTable) (vectors []api.PlannedVector) {
 	d, sample := t.Definition, t.Texts
 	for i, v := range d.Vectors {
 		planned := api.PlannedVector{Name: d.Columns[d.VectorColumn(i)].Name, Model: v.Model, Dimensions: v.Dimensions, Tokens: -1}

@@ -7,8 +7,10 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -21,7 +23,7 @@ func TargetsWith(file api.Pipeline, schemas ...string) []string {
 
 // NamespacesOf returns the databases in MySQL that have replicated tables. A plan only has qualified names, so the name of
 // a database ends at the first dot if a rule renames its table.
-func NamespacesOf(plan *tablescan.SourcePlan) (namespaces []string) {
+func NamespacesOf(plan *plans.SourcePlan) (namespaces []string) {
 	for _, t := range plan.Tables {
 		for _, source := range t.Sources {
 			namespace, _, _ := strings.Cut(source, ".")
@@ -36,7 +38,7 @@ func NamespacesOf(plan *tablescan.SourcePlan) (namespaces []string) {
 }
 
 // ObjectsFor returns the objects of a source as a target gets them, or should have them.
-func ObjectsFor(target api.PipelineTarget, plan *tablescan.SourcePlan, d *dbobjects.Database) *dbobjects.Database {
+func ObjectsFor(target api.PipelineTarget, plan *plans.SourcePlan, d *dbobjects.Database) *dbobjects.Database {
 	copies, ofSchema := dbobjects.Copies{}, map[[2]string]bool{}
 	for _, t := range plan.Tables {
 		if !keeps(target.Tables, t.Name) {
@@ -57,7 +59,7 @@ func ObjectsFor(target api.PipelineTarget, plan *tablescan.SourcePlan, d *dbobje
 		addSharedObjects(ofSchema, t)
 	}
 
-	if d = d.For(copies); target.Schema != tablestream.DatabaseSchema {
+	if d = d.For(copies); target.Schema != streamspec.DatabaseSchema {
 		isOfSchema := func(o dbobjects.Object) bool { return ofSchema[[2]string{o.Kind, o.Name.String()}] }
 		d.Objects = slices.DeleteFunc(d.Objects, isOfSchema)
 	}
@@ -65,7 +67,7 @@ func ObjectsFor(target api.PipelineTarget, plan *tablescan.SourcePlan, d *dbobje
 }
 
 // addSharedObjects adds the kinds and the names of what the full schema creates beside a table.
-func addSharedObjects(objects map[[2]string]bool, t tablescan.PlannedTable) {
+func addSharedObjects(objects map[[2]string]bool, t plans.PlannedTable) {
 	add := func(kind string, name tablestream.Name) {
 		objects[[2]string{kind, name.String()}] = true
 		objects[[2]string{dbobjects.Schema, name.Namespace + "." + name.Namespace}] = true
@@ -122,14 +124,14 @@ func plannedNames(o dbobjects.Object) []string {
 }
 
 // RemoveCopied removes from the plan of a source what it lists as left out, although schema: database copies it.
-func RemoveCopied(plan *tablescan.SourcePlan, d *dbobjects.Database) {
+func RemoveCopied(plan *plans.SourcePlan, d *dbobjects.Database) {
 	isCopied := map[string]bool{}
 	for _, o := range d.Objects {
 		for _, name := range plannedNames(o) {
 			isCopied[name] = isCopied[name] || o.SQL != ""
 		}
 	}
-	plan.LeftOut = slices.DeleteFunc(plan.LeftOut, func(t tablescan.LeftOutTable) bool { return isCopied[t.Name] })
+	plan.LeftOut = slices.DeleteFunc(plan.LeftOut, func(t plans.LeftOutTable) bool { return isCopied[t.Name] })
 
 	for _, t := range plan.Tables {
 		if s := t.Structure; s != nil {
@@ -139,7 +141,7 @@ func RemoveCopied(plan *tablescan.SourcePlan, d *dbobjects.Database) {
 }
 
 // RemoveCopiedIn is like RemoveCopied for the plan of a target.
-func RemoveCopiedIn(replicas map[string]tablescan.PlannedReplica) {
+func RemoveCopiedIn(replicas map[string]plans.PlannedReplica) {
 	for topic, replica := range replicas {
 		replica.LeftOut = slices.DeleteFunc(replica.LeftOut, isOfDatabase)
 		replicas[topic] = replica
@@ -149,7 +151,7 @@ func RemoveCopiedIn(replicas map[string]tablescan.PlannedReplica) {
 func isOfDatabase(o tablestream.Omission) bool { return o.IsOfDatabase }
 
 // RemovePlanned removes the objects of a target with schema: full that the plan of its source already covers.
-func RemovePlanned(d *dbobjects.Database, plan *tablescan.SourcePlan) {
+func RemovePlanned(d *dbobjects.Database, plan *plans.SourcePlan) {
 	isListed := map[string]bool{}
 	for _, t := range plan.LeftOut {
 		isListed[t.Name] = true

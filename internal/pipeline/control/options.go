@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -34,19 +35,19 @@ func addAccess(fixed map[string]string, ssh api.SSHTunnel, auth string) {
 
 // hasFullSchema reports whether the sink of a target creates the full schema. The worker copies the rest of a database.
 func hasFullSchema(t api.PipelineTarget) bool {
-	return t.Schema == tablestream.FullSchema || t.Schema == tablestream.DatabaseSchema
+	return t.Schema == streamspec.FullSchema || t.Schema == streamspec.DatabaseSchema
 }
 
 // addOptions adds the keys of a target that shape its tables to the settings of its sink.
 func addOptions(fixed map[string]string, t api.PipelineTarget) {
-	fixed[tablestream.SchemaKey], fixed[tablestream.ConsistencyKey], fixed[tablestream.TypesKey] = "", "", ""
+	fixed[streamspec.SchemaKey], fixed[streamspec.ConsistencyKey], fixed[tablestream.TypesKey] = "", "", ""
 	fixed[namestyle.Key] = t.Names
 
 	if hasFullSchema(t) {
-		fixed[tablestream.SchemaKey] = tablestream.FullSchema
+		fixed[streamspec.SchemaKey] = streamspec.FullSchema
 	}
-	if t.Consistency == tablestream.Transactional {
-		fixed[tablestream.ConsistencyKey] = t.Consistency
+	if t.Consistency == streamspec.Transactional {
+		fixed[streamspec.ConsistencyKey] = t.Consistency
 	}
 	if len(t.Types) > 0 {
 		encoded, _ := json.Marshal(t.Types) // texts always can be
@@ -56,29 +57,29 @@ func addOptions(fixed map[string]string, t api.PipelineTarget) {
 		fixed[features.SyncedAtKey] = "true"
 	}
 	if t.AllowsReplaced {
-		fixed[tablestream.AllowReplacedKey] = "true"
+		fixed[streamspec.AllowReplacedKey] = "true"
 	}
 }
 
 // addWishesOfTargets has a source send what its targets need besides rows.
 func (in Input) addWishesOfTargets(config, fixed map[string]string, source *features.Part) {
-	fixed[tablestream.SchemaKey], fixed[tablestream.ConsistencyKey] = "", ""
+	fixed[streamspec.SchemaKey], fixed[streamspec.ConsistencyKey] = "", ""
 
 	for _, sink := range in.Targets {
 		// A foreign key gets the type that a SQL target has chosen for the column to which it refers.
 		needsForeignKeys := slices.ContainsFunc(sink.Target.Types, func(r api.TypeRule) bool { return r.Column != "" })
 		needsStructures := needsForeignKeys && sink.Can().CutsOver || hasFullSchema(sink.Target) && !sink.Can().IsSearchIndex
-		if needsStructures && source.HasSetting(tablestream.SchemaKey) {
-			fixed[tablestream.SchemaKey] = tablestream.FullSchema
+		if needsStructures && source.HasSetting(streamspec.SchemaKey) {
+			fixed[streamspec.SchemaKey] = streamspec.FullSchema
 		}
 
-		if sink.Target.Consistency == tablestream.Transactional {
-			fixed[tablestream.ConsistencyKey] = tablestream.Transactional
+		if sink.Target.Consistency == streamspec.Transactional {
+			fixed[streamspec.ConsistencyKey] = streamspec.Transactional
 		}
 
 		// If the source can't fetch unchanged TOAST values, the sink resyncs the table instead.
-		if sink.Can().NeedsWholeRows && source.HasSetting(tablestream.WholeRowsKey) {
-			config[tablestream.WholeRowsKey] = "true"
+		if sink.Can().NeedsWholeRows && source.HasSetting(streamspec.WholeRowsKey) {
+			config[streamspec.WholeRowsKey] = "true"
 		}
 	}
 }

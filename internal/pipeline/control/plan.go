@@ -6,19 +6,20 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
 // Forecast is what the plugins of a pipeline have said that their tasks would do.
 type Forecast struct {
 	File    api.Pipeline
-	Source  *tablescan.SourcePlan                          // nil if the source has failed
-	Targets map[string]map[string]tablescan.PlannedReplica // by target and topic, without the targets that have failed
-	Hints   map[string]Hints                               // by the name of the target or pipelinefile.SourceName
+	Source  *plans.SourcePlan                          // nil if the source has failed
+	Targets map[string]map[string]plans.PlannedReplica // by target and topic, without the targets that have failed
+	Hints   map[string]Hints                           // by the name of the target or pipelinefile.SourceName
 
 	WhyUnseen string // see plans.Source
 
@@ -29,7 +30,7 @@ type Forecast struct {
 }
 
 // Streams returns the tables that the targets are asked about.
-func (f Forecast) Streams() (streams []tablescan.PlannedStream) {
+func (f Forecast) Streams() (streams []plans.PlannedStream) {
 	for _, t := range f.Source.Tables {
 		streams = append(streams, t.PlannedStream)
 	}
@@ -108,7 +109,7 @@ func NameLeftOut(plan api.PipelinePlan) (names []string) {
 
 // addSchemaOmissions lists the parts of the tables' schemas that no target, or one of the targets, would get.
 func (f Forecast) addSchemaOmissions(plan *api.PipelinePlan) {
-	add := func(t tablescan.PlannedTable, omissions []tablestream.Omission, where string) {
+	add := func(t plans.PlannedTable, omissions []tablestream.Omission, where string) {
 		for _, o := range omissions {
 			plan.LeftOut = append(plan.LeftOut, api.LeftOutTable{Name: o.Object + " of " + t.Name.String(), Reason: where + o.Reason})
 		}
@@ -124,7 +125,7 @@ func (f Forecast) addSchemaOmissions(plan *api.PipelinePlan) {
 	}
 }
 
-func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
+func (f Forecast) describeTable(t plans.PlannedTable) api.PlannedTable {
 	described := api.PlannedTable{
 		Name:    t.Name.String(),
 		Rows:    t.Size.Rows,
@@ -144,8 +145,8 @@ func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
 	if !slices.Equal(t.Sources, []string{described.Name}) {
 		described.Sources = t.Sources
 	}
-	if server, _ := tablestream.CutServer(t.Topic); pipelinefile.HasServers(f.File) {
-		described.Name = tablestream.PartName(described.Name, server)
+	if server, _ := streamspec.CutServer(t.Topic); pipelinefile.HasServers(f.File) {
+		described.Name = streamspec.PartName(described.Name, server)
 	}
 	for _, c := range t.Columns {
 		described.Columns = append(described.Columns, api.PlannedColumn(c))
@@ -166,7 +167,7 @@ func (f Forecast) describeTable(t tablescan.PlannedTable) api.PlannedTable {
 }
 
 // describeWaitsInCopy returns why a table with waiting columns can't be copied.
-func describeWaitsInCopy(t tablescan.PlannedTable) string {
+func describeWaitsInCopy(t plans.PlannedTable) string {
 	var columns []string
 	for _, c := range t.Waiting {
 		columns = append(columns, fmt.Sprintf("%s (%s)", c.Name, c.Reason))
@@ -180,7 +181,7 @@ func describeWaitsInCopy(t tablescan.PlannedTable) string {
 }
 
 // describeReplica returns the plan of a table in a target. A table that the source holds back is paused in each target.
-func (f Forecast) describeReplica(target string, r tablescan.PlannedReplica, isHeldBack bool) api.PlannedReplica {
+func (f Forecast) describeReplica(target string, r plans.PlannedReplica, isHeldBack bool) api.PlannedReplica {
 	described := api.PlannedReplica{Table: r.Table, Action: string(r.Action), Cause: f.Hints[target].AddTo(r.Cause)}
 	described.PartitionBy, described.SortBy, described.LayoutProblems = r.PartitionBy, r.SortBy, r.LayoutProblems
 	described.ColumnKinds, described.IsInSource, described.RefusesNull = r.ColumnKinds, r.IsInSource, r.RefusesNull
@@ -192,13 +193,13 @@ func (f Forecast) describeReplica(target string, r tablescan.PlannedReplica, isH
 	}
 
 	switch {
-	case isHeldBack && r.Action != tablescan.ActionPause || r.Action == "":
+	case isHeldBack && r.Action != plans.ActionPause || r.Action == "":
 		described.Action, described.Cause = api.PlanPause, ""
-	case isCompared && r.Action == tablescan.ActionAdopt:
+	case isCompared && r.Action == plans.ActionAdopt:
 		described.IsCompared, described.Cause = true, "the existing table is compared, and only the rows that differ are written"
 	case isCompared:
 		described.IsCompared, described.Cause = true, described.Cause+". It is compared, and only the rows that differ are written"
-	case r.Action == tablescan.ActionAdopt && whyLoaded != "":
+	case r.Action == plans.ActionAdopt && whyLoaded != "":
 		described.Cause += ", since " + whyLoaded
 	case isForbidden:
 		described.Cause += ". It is loaded, since " + whyLoaded

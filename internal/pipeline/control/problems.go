@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -53,7 +53,7 @@ func findProblems(status *api.PipelineStatus) (problems []problem) {
 		}
 	}
 	for _, c := range status.Source.Conditions {
-		if c.Code == tablestream.CodeSourceReplaced || c.Code == tablestream.CodeCascadeFailed {
+		if c.Code == streamformat.CodeSourceReplaced || c.Code == streamformat.CodeCascadeFailed {
 			if added := add(status.Source.Connector, "%.300s", c.Message); added.text != c.Message {
 				added.causes = []string{c.Message}
 			}

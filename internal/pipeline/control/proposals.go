@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
@@ -85,7 +85,7 @@ func (f Forecast) findBinaryUUIDKey(target *features.Part) string {
 		}
 		for _, i := range t.Definition.Key {
 			c := t.Definition.Columns[i]
-			losesType := slices.ContainsFunc(f.Targets[target.Name][t.Topic].Columns, func(planned tablescan.ReplicaColumn) bool {
+			losesType := slices.ContainsFunc(f.Targets[target.Name][t.Topic].Columns, func(planned plans.ReplicaColumn) bool {
 				return planned.Source == c.Name && !strings.HasSuffix(strings.ToLower(planned.Type), binaryUUID)
 			})
 			if losesType && columntypes.IsDeclaredAs(table.TypeOf(c.Schema.Schema), binaryUUID) && !hasChosenType(target, t.Name, c) {
@@ -121,9 +121,9 @@ var nativeText = regexp.MustCompile(`(?i)text|string|char`)
 
 // becomesText reports whether a column has numbers that a target has no decimal for. Files have no types of their own,
 // so their plan repeats that of the column. So does that of a store of documents, which holds all decimals alike.
-func becomesText(c tablestream.Column, target *features.Part, replica tablescan.PlannedReplica) bool {
+func becomesText(c tablestream.Column, target *features.Part, replica plans.PlannedReplica) bool {
 	t, writesFiles := table.TypeOf(c.Schema.Schema), target.Can().WritesPerCommit > 0
-	return columntypes.IsWideDecimal(t) && slices.ContainsFunc(replica.Columns, func(planned tablescan.ReplicaColumn) bool {
+	return columntypes.IsWideDecimal(t) && slices.ContainsFunc(replica.Columns, func(planned plans.ReplicaColumn) bool {
 		return planned.Source == c.Name && (nativeText.MatchString(planned.Type) || writesFiles && planned.Type == t.String())
 	})
 }
@@ -136,7 +136,7 @@ var asWildcards = strings.NewReplacer("*", "?", ".", "?")
 func (f Forecast) patternFor(of tablestream.Name, c tablestream.Column) string {
 	for _, name := range []string{c.NameInRules(), c.Name} {
 		rule := tablestream.TypeRule{Column: strings.ReplaceAll(of.String(), "*", "?") + "." + asWildcards.Replace(name)}
-		hasOtherMatch := func(t tablescan.PlannedTable) bool {
+		hasOtherMatch := func(t plans.PlannedTable) bool {
 			if t.Definition == nil || !rule.MatchesName(tablestream.ColumnName{Table: t.Name, Column: name}) {
 				return false
 			}
@@ -151,14 +151,14 @@ func (f Forecast) patternFor(of tablestream.Name, c tablestream.Column) string {
 	return ""
 }
 
-func (f Forecast) proposeDecimal(t tablescan.PlannedTable, c tablestream.Column) string {
+func (f Forecast) proposeDecimal(t plans.PlannedTable, c tablestream.Column) string {
 	pattern := f.patternFor(t.Name, c)
 	if pattern == "" {
 		return fmt.Sprintf("# an entry for %s would also match another column: give it another name with rename",
 			inYAML(t.Name.String()+"."+c.NameInRules()))
 	}
 
-	sample, column := cmp.Or(t.Values, &tablescan.ValueSample{}), inYAML(pattern)
+	sample, column := cmp.Or(t.Values, &plans.ValueSample{}), inYAML(pattern)
 	digits, isSampled := sample.Digits[c.Name]
 	basis := "a guess, since no value was sampled"
 	if isSampled {
@@ -171,7 +171,7 @@ func (f Forecast) proposeDecimal(t tablescan.PlannedTable, c tablestream.Column)
 	return fmt.Sprintf("# %s needs more than %d digits: %s", column, columntypes.LakeDigits, basis)
 }
 
-func proposeExtractions(t tablescan.PlannedTable) (entries []string) {
+func proposeExtractions(t plans.PlannedTable) (entries []string) {
 	if t.Values == nil {
 		return nil
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -17,7 +17,7 @@ const maxStoredOfCode, maxStored = 50, 200
 
 // ResyncsForReplacedValues returns the signals that resync the tables in which an earlier release has replaced values, and the
 // codes of the conditions that those resyncs settle. A history is left as it is, since a resync would correct none of its rows.
-func ResyncsForReplacedValues(target Side, conditions []api.ConditionGroup) (signals []tablestream.Signal, codes []string) {
+func ResyncsForReplacedValues(target Side, conditions []api.ConditionGroup) (signals []streamformat.Signal, codes []string) {
 	if target.Mode == "history" {
 		return nil, nil
 	}
@@ -38,15 +38,15 @@ func ResyncsForReplacedValues(target Side, conditions []api.ConditionGroup) (sig
 		return nil, nil
 	}
 
-	signal := tablestream.Signal{
-		Action:  tablestream.ActionLoad,
+	signal := streamformat.Signal{
+		Action:  streamformat.ActionLoad,
 		Targets: []string{target.Name},
 		Reason:  "after an upgrade, the target keeps the values that it used to replace",
 	}
 	if isComplete && stored < maxStored {
 		signal.Topics = slices.Compact(slices.Sorted(slices.Values(topics)))
 	}
-	return []tablestream.Signal{signal}, codes
+	return []streamformat.Signal{signal}, codes
 }
 
 // isAboutReplacedValues reports whether a condition is stored, and says that a column lacks some kind of values.

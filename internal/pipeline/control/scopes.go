@@ -6,6 +6,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // maxScopeLoads is how many loads may leave a table with the same need. The next one has all rows.
@@ -36,8 +37,8 @@ func (p *plan) addScope(key Key, scope *tablestream.Scope, reason string) {
 			return
 		}
 	}
-	p.scoped = append(p.scoped, tablestream.Signal{
-		Action:  tablestream.ActionLoad,
+	p.scoped = append(p.scoped, streamformat.Signal{
+		Action:  streamformat.ActionLoad,
 		Topics:  []string{key.Topic},
 		Targets: []string{key.Target},
 		Reason:  shortReason(reason),

@@ -9,9 +9,11 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -37,7 +39,7 @@ func NamespaceOf(file api.Pipeline, stored map[string]map[string]string) string 
 		return ""
 	}
 	for _, config := range stored {
-		if namespace := config[tablestream.NamespaceKey]; namespace != "" {
+		if namespace := config[streamspec.NamespaceKey]; namespace != "" {
 			return namespace
 		}
 	}
@@ -56,23 +58,23 @@ func NamespaceOf(file api.Pipeline, stored map[string]map[string]string) string 
 
 // addServer makes a source one of several servers.
 func (in Input) addServer(config map[string]string, server string) {
-	config[tablestream.ServerKey] = server
+	config[streamspec.ServerKey] = server
 	if config[databaseKey] != "" {
-		chosen := in.File.Sources[server].Config[tablestream.NamespaceKey] // by --target-schema
-		if config[tablestream.NamespaceKey] = in.Namespace; chosen != "" && in.IsCopy() {
-			config[tablestream.NamespaceKey] = chosen
+		chosen := in.File.Sources[server].Config[streamspec.NamespaceKey] // by --target-schema
+		if config[streamspec.NamespaceKey] = in.Namespace; chosen != "" && in.IsCopy() {
+			config[streamspec.NamespaceKey] = chosen
 		}
 	}
 }
 
 // addServers has a sink merge the tables of several servers.
 func (in Input) addServers(config map[string]string) {
-	config[tablestream.ServersKey], config["tasks.max"] = strings.Join(pipelinefile.Servers(in.File), ","), "1"
-	config["topics.regex"] = tablestream.TopicPatternOfServers(Prefix(in.File.Name, in.ID))
+	config[streamspec.ServersKey], config["tasks.max"] = strings.Join(pipelinefile.Servers(in.File), ","), "1"
+	config["topics.regex"] = streamformat.TopicPatternOfServers(Prefix(in.File.Name, in.ID))
 }
 
 // withNamespace lets the rules of a hiding also find the streams whose tables have got another namespace.
-func withNamespace(rules []tablestream.Rule, namespace string) []tablestream.Rule {
+func withNamespace(rules []streamspec.Rule, namespace string) []streamspec.Rule {
 	for i, r := range rules {
 		if _, table, isQualified := strings.Cut(r.Match, "."); isQualified && r.To == "" && namespace != "" {
 			rules[i].To = namespace + "." + table
@@ -98,7 +100,7 @@ func checkChangeOfServers(before, after api.Pipeline) error {
 }
 
 // CheckDatabases returns an error if two servers have reported the same identity. It has their plans by their names.
-func CheckDatabases(plans map[string]*tablescan.SourcePlan) error {
+func CheckDatabases(plans map[string]*plans.SourcePlan) error {
 	readers := map[string]string{}
 	for _, server := range slices.Sorted(maps.Keys(plans)) {
 		for _, identity := range plans[server].Databases {
@@ -111,19 +113,19 @@ func CheckDatabases(plans map[string]*tablescan.SourcePlan) error {
 }
 
 // JoinPlans returns the plans of a pipeline's servers as one, or nil if there is none.
-func JoinPlans(file api.Pipeline, plans map[string]*tablescan.SourcePlan) *tablescan.SourcePlan {
-	if !pipelinefile.HasServers(file) || len(plans) == 0 {
-		return plans[""]
+func JoinPlans(file api.Pipeline, byServer map[string]*plans.SourcePlan) *plans.SourcePlan {
+	if !pipelinefile.HasServers(file) || len(byServer) == 0 {
+		return byServer[""]
 	}
 
-	all := &tablescan.SourcePlan{}
-	for _, server := range slices.Sorted(maps.Keys(plans)) {
-		plan := plans[server]
+	all := &plans.SourcePlan{}
+	for _, server := range slices.Sorted(maps.Keys(byServer)) {
+		plan := byServer[server]
 		if all.Tables = append(all.Tables, plan.Tables...); pipelinefile.KindOf(file).IsCopy() {
 			all.Databases = append(all.Databases, plan.Databases...)
 		}
 		for _, t := range plan.LeftOut {
-			t.Name = tablestream.PartName(t.Name, server)
+			t.Name = streamspec.PartName(t.Name, server)
 			all.LeftOut = append(all.LeftOut, t)
 		}
 		for _, change := range plan.Changes {
@@ -140,20 +142,20 @@ func JoinPlans(file api.Pipeline, plans map[string]*tablescan.SourcePlan) *table
 // ServerOf returns the server whose table a topic has. It is empty unless the pipeline has several.
 func (f Flow) ServerOf(topic string) (server string) {
 	if f.HasServers {
-		server, _ = tablestream.CutServer(topic)
+		server, _ = streamspec.CutServer(topic)
 	}
 	return server
 }
 
 // ShownName returns the name under which users see a table, or one server's part of it.
 func (f Flow) ShownName(table connectapi.TableStatus) string {
-	return tablestream.PartName(f.NameOf(table).String(), f.ServerOf(table.Topic))
+	return streamspec.PartName(f.NameOf(table).String(), f.ServerOf(table.Topic))
 }
 
 // matches reports whether a user's pattern selects a table. A pattern such as orders@eu selects the part of one server.
 func (f Flow) matches(pattern string, table connectapi.TableStatus) bool {
 	if server := f.ServerOf(table.Topic); server != "" {
-		pattern = strings.TrimSuffix(pattern, tablestream.PartName("", server))
+		pattern = strings.TrimSuffix(pattern, streamspec.PartName("", server))
 	}
 	return tablestream.Matches(pattern, f.NameOf(table))
 }
@@ -168,7 +170,7 @@ func WithAbsentTables(f Flow, own api.PipelineStatus, topics []string) []api.Pip
 
 	tables, reported := own.Tables, f.AllTables()
 	for _, topic := range topics {
-		server, rest := tablestream.CutServer(topic)
+		server, rest := streamspec.CutServer(topic)
 		if _, isReported := reported[topic]; !isReported && strings.HasPrefix(rest, "table.") {
 			name := f.ShownName(connectapi.TableStatus{Topic: topic})
 			tables = append(tables, api.PipelineTable{Name: name, Topic: topic, Server: server, Targets: map[string]api.TableState{}})

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -17,7 +17,7 @@ func TestServersKeepTheirNamesAndTheirNamespace(t *testing.T) {
 		return api.Pipeline{Name: "all", Sources: map[string]api.PipelineSource{"eu": {URL: "db://eu/shop"}, second: {URL: url}}}
 	}
 	alike, numbered := file("us", "db://us/shop"), file("us", "db://us/shop_2")
-	stored := map[string]map[string]string{"all.sources.eu": {tablestream.NamespaceKey: "shop"}}
+	stored := map[string]map[string]string{"all.sources.eu": {streamspec.NamespaceKey: "shop"}}
 
 	got := []string{NamespaceOf(alike, nil), NamespaceOf(numbered, nil), NamespaceOf(numbered, stored)}
 	if want := []string{"shop", "all", "shop"}; !slices.Equal(got, want) {

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/settingname"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -33,9 +33,9 @@ func findPart(file api.Pipeline, name string, classes []*plugins.ConnectorClass)
 	}
 
 	names := settingname.Names{
-		tablestream.RulesKey:     "tables",
-		tablestream.DocumentsKey: "documents",
-		tablestream.SecretKey:    "mask_secret",
+		streamspec.RulesKey:      "tables",
+		streamspec.DocumentsKey:  "documents",
+		streamspec.SecretKey:     "mask_secret",
 		"replica.identity":       pipelinefile.SourcePart(server) + "." + identityParameter,
 		"replica.schema.changes": "schema_changes",
 		"replica.mode":           path + ".mode",

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // What makes one target need a load, such as an edited rule or a dropped partition, usually makes the others need it too. But each
@@ -26,7 +26,7 @@ func (f Flow) maxSharingWait() time.Duration {
 func (s State) hasUndecidedTarget(f Flow, source connectapi.TableStatus, barrier int64) bool {
 	return slices.ContainsFunc(f.Targets, func(target Side) bool {
 		sink, isReported := target.Tables[source.Topic]
-		if isHalted(sink) || target.IsUnreachable || target.IsPaused || tablestream.NamesTarget(source.LoadsFor, target.Name) {
+		if isHalted(sink) || target.IsUnreachable || target.IsPaused || streamformat.NamesTarget(source.LoadsFor, target.Name) {
 			return false
 		}
 

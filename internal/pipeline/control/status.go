@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -22,7 +23,7 @@ func Tables(f Flow, s State, lags Lags, now time.Time) []api.PipelineTable {
 		table.Server = f.ServerOf(topic)
 		if source, isListed := f.Source.Tables[topic]; isListed {
 			table.Source = new(describe(source))
-			report := tablestream.DecodeColumnReport(source.Columns)
+			report := streamformat.DecodeColumnReport(source.Columns)
 			table.WaitingColumns, table.MoreWaitingColumns = describeWaiting(report.Waiting), report.MoreWaiting
 		}
 
@@ -109,7 +110,7 @@ func describe(t connectapi.TableStatus) api.TableState {
 	}
 }
 
-func describeWaiting(columns []tablestream.WaitingColumn) (described []api.WaitingColumn) {
+func describeWaiting(columns []streamformat.WaitingColumn) (described []api.WaitingColumn) {
 	for _, c := range columns {
 		described = append(described, api.WaitingColumn(c))
 	}
@@ -136,7 +137,7 @@ func describeInTarget(source connectapi.TableStatus, target Side, topic string, 
 	state := describe(sink)
 	state.ExpectedRows, state.WaitingDocuments = cmp.Or(state.ExpectedRows, source.ExpectedRows), source.WaitingDocuments
 	state.Barrier = min(state.Barrier, cmp.Or(source.Barrier, state.Barrier)) // a source holds it back until cascades are repaired
-	hasLoad := tablestream.NamesTarget(source.LoadsFor, target.Name)
+	hasLoad := streamformat.NamesTarget(source.LoadsFor, target.Name)
 
 	switch {
 	case hasFailed && isRefusingLoads(sink):
@@ -273,7 +274,7 @@ func summarizeTarget(status *api.PipelineStatus, target *api.PipelineConnector) 
 }
 
 func looksReplaced(source api.PipelineConnector) bool {
-	return slices.ContainsFunc(source.Conditions, func(c api.ConditionGroup) bool { return c.Code == tablestream.CodeSourceReplaced })
+	return slices.ContainsFunc(source.Conditions, func(c api.ConditionGroup) bool { return c.Code == streamformat.CodeSourceReplaced })
 }
 
 // CodePatternUnmatched is the code of the condition that Unmatched returns.

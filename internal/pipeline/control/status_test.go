@@ -5,8 +5,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -119,7 +119,7 @@ func TestAHaltedTableOffersOnlyARequestThatCanHelp(t *testing.T) {
 		}
 	}
 
-	if _, got := statusOf(paused, streaming, api.ConditionGroup{Code: tablestream.CodeSourceReplaced}); got.Remedy != "" {
+	if _, got := statusOf(paused, streaming, api.ConditionGroup{Code: streamformat.CodeSourceReplaced}); got.Remedy != "" {
 		t.Errorf("a table of a replaced source offers %s", got.Remedy)
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
 	"github.com/penstockio/penstock/runtime"
 )
@@ -64,10 +64,10 @@ func (in Input) compileSourceConnector() (map[string]string, error) {
 
 	given := maps.Clone(in.File.Source.Connector)
 	fixed := map[string]string{
-		"name":                 pipelinefile.ConnectorName(in.File.Name, pipelinefile.SourceConnectorName),
-		"errors.tolerance":     "",
-		runtime.OwnerKey:       "",
-		tablestream.EnabledKey: "",
+		"name":                pipelinefile.ConnectorName(in.File.Name, pipelinefile.SourceConnectorName),
+		"errors.tolerance":    "",
+		runtime.OwnerKey:      "",
+		streamspec.EnabledKey: "",
 
 		"producer.override.bootstrap.servers":   "",
 		"topic.creation.groups":                 "",

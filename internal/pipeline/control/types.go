@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
@@ -32,7 +32,7 @@ func (f Forecast) addUnusedTypes(plan *api.PipelinePlan) {
 
 // mayUse reports false if the plan shows that an entry of types matches no column of a target.
 func (f Forecast) mayUse(target string, rule tablestream.TypeRule) bool {
-	return slices.ContainsFunc(f.Source.Tables, func(t tablescan.PlannedTable) bool {
+	return slices.ContainsFunc(f.Source.Tables, func(t plans.PlannedTable) bool {
 		if !keeps(f.File.Targets[target].Tables, t.Name) {
 			return false
 		}
@@ -53,7 +53,7 @@ func (f Forecast) addNumbersAsText(plan *api.PipelinePlan) {
 
 			for _, c := range t.Definition.Columns {
 				digits, _ := c.Schema.Parameter(table.DigitsParameter)
-				isText := func(planned tablescan.ReplicaColumn) bool {
+				isText := func(planned plans.ReplicaColumn) bool {
 					return planned.Source == c.Name && nativeText.MatchString(planned.Type)
 				}
 				if digits == table.ManyDigits && slices.ContainsFunc(f.Targets[target][t.Topic].Columns, isText) {

@@ -11,11 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -23,7 +24,7 @@ import (
 const MaxSkips = 1000
 
 // hidingOf returns what the rules of a file hide, or nil if they hide nothing.
-func hidingOf(file api.Pipeline) *tablestream.Hiding {
+func hidingOf(file api.Pipeline) *streamspec.Hiding {
 	if !slices.ContainsFunc(pipelinefile.HidingRules(file), func(r api.TableRule) bool { return sourceRule(r).HidesColumns() }) {
 		return nil
 	}
@@ -31,11 +32,11 @@ func hidingOf(file api.Pipeline) *tablestream.Hiding {
 }
 
 // describeRules is like hidingOf, but also describes rules that hide nothing.
-func describeRules(file api.Pipeline) *tablestream.Hiding {
+func describeRules(file api.Pipeline) *streamspec.Hiding {
 	rules := pipelinefile.HidingRules(file)
-	h := &tablestream.Hiding{Documents: slices.Sorted(maps.Keys(file.Documents))}
+	h := &streamspec.Hiding{Documents: slices.Sorted(maps.Keys(file.Documents))}
 	for _, r := range rules {
-		rule := tablestream.Rule{
+		rule := streamspec.Rule{
 			Match: r.Match, To: r.To, Exclude: r.Exclude, Mask: r.Mask, Columns: r.Columns, Extract: sourceRule(r).Extract,
 		}
 		if rule.HidesColumns() { // a former expression may have revealed a hidden column
@@ -71,13 +72,13 @@ func addTablesByPath(tables map[string]string, path, table string, embedded map[
 // hide. source is the present configuration of its source.
 func HasOlderRules(before, after api.Pipeline, source map[string]string) bool {
 	was, is := hidingOf(before), hidingOf(after)
-	return is != nil && (was == nil || was.ID != is.ID || source[tablestream.HidingIDKey] != "")
+	return is != nil && (was == nil || was.ID != is.ID || source[streamspec.HidingIDKey] != "")
 }
 
 // hiding returns what the sinks have to hide in older records. It returns nil if there are none, or if the source's plugin can't
 // tell its records from them.
-func (in Input) hiding() *tablestream.Hiding {
-	if !in.HasOlderRules || !in.Sources[0].HasSetting(tablestream.HidingIDKey) {
+func (in Input) hiding() *streamspec.Hiding {
+	if !in.HasOlderRules || !in.Sources[0].HasSetting(streamspec.HidingIDKey) {
 		return nil
 	}
 
@@ -89,8 +90,8 @@ func (in Input) hiding() *tablestream.Hiding {
 
 // FormerNames has the names that waiting changes may have, and that the present rules do not know.
 type FormerNames struct {
-	Streams []string            // see tablestream.Hiding.FormerNames
-	Columns map[string][]string // see tablestream.Hiding.FormerColumns
+	Streams []string            // see streamspec.Hiding.FormerNames
+	Columns map[string][]string // see streamspec.Hiding.FormerColumns
 }
 
 // FindFormerNames returns the names that the earlier files of a pipeline have given to streams, and that its next file does not
@@ -106,8 +107,8 @@ func FindFormerNames(before, after api.Pipeline, configs map[string]map[string]s
 
 	found := FormerNames{Streams: namesIn(before), Columns: map[string][]string{}}
 	for _, config := range configs {
-		var h tablestream.Hiding
-		_ = json.Unmarshal([]byte(config[tablestream.HidingKey]), &h) // it may be empty
+		var h streamspec.Hiding
+		_ = json.Unmarshal([]byte(config[streamspec.HidingKey]), &h) // it may be empty
 		found.Streams = append(found.Streams, h.FormerNames...)
 		maps.Copy(found.Columns, h.FormerColumns)
 	}
@@ -124,11 +125,11 @@ func FindFormerNames(before, after api.Pipeline, configs map[string]map[string]s
 }
 
 // addRenames adds the former names of tables, and the other names of the columns that a rule may hide.
-func (n *FormerNames) addRenames(renames plans.Renames, h *tablestream.Hiding) {
+func (n *FormerNames) addRenames(renames plans.Renames, h *streamspec.Hiding) {
 	n.Streams = append(n.Streams, renames.Streams...)
 	for _, names := range renames.Columns {
 		for _, hidden := range names {
-			if !slices.ContainsFunc(h.Rules, func(r tablestream.Rule) bool { return r.HidesName(hidden) }) {
+			if !slices.ContainsFunc(h.Rules, func(r streamspec.Rule) bool { return r.HidesName(hidden) }) {
 				continue
 			}
 			for _, other := range names {
@@ -143,32 +144,32 @@ func (n *FormerNames) addRenames(renames plans.Renames, h *tablestream.Hiding) {
 // addPastValues adds what a user has decided about the clear values that a target keeps of hidden columns. To hash those, its sink
 // needs the secret.
 func (in Input) addPastValues(fixed map[string]string, sink *features.Part) {
-	fixed[tablestream.PastValuesKey], fixed[tablestream.SecretKey] = sink.Target.PastValues, ""
-	if sink.Target.PastValues == tablestream.ErasePastValues {
-		fixed[tablestream.SecretKey] = cmp.Or(in.File.MaskSecret, in.Secret)
+	fixed[streamspec.PastValuesKey], fixed[streamspec.SecretKey] = sink.Target.PastValues, ""
+	if sink.Target.PastValues == streamspec.ErasePastValues {
+		fixed[streamspec.SecretKey] = cmp.Or(in.File.MaskSecret, in.Secret)
 	}
 }
 
 // addWaitingRules adds what a user has decided about waiting changes to the settings of a target's sink, if that has
 // such settings.
 func (in Input) addWaitingRules(fixed map[string]string, sink *features.Part) {
-	if !sink.HasSetting(tablestream.HidingKey) {
+	if !sink.HasSetting(streamspec.HidingKey) {
 		return
 	}
 
-	fixed[tablestream.SkippedKey], fixed[tablestream.HidingKey] = in.Skipped[sink.Name], encodeHiding(in.hiding())
+	fixed[streamspec.SkippedKey], fixed[streamspec.HidingKey] = in.Skipped[sink.Name], encodeHiding(in.hiding())
 
 	// An adoption needs the rules too. Without an ID they take no record for an older one.
 	mayAdopt := len(sink.Target.Adopt) > 0 || len(in.Predecessors) > 0
 	if !in.HasOlderRules && mayAdopt && !pipelinefile.KindOf(in.File).IsCopy() {
 		h := describeRules(in.File)
 		h.ID, h.Rules = "", withNamespace(h.Rules, in.Namespace)
-		fixed[tablestream.HidingKey] = encodeHiding(h)
+		fixed[streamspec.HidingKey] = encodeHiding(h)
 	}
 }
 
-// encodeHiding returns the value of tablestream.HidingKey. h may be nil.
-func encodeHiding(h *tablestream.Hiding) string {
+// encodeHiding returns the value of streamspec.HidingKey. h may be nil.
+func encodeHiding(h *streamspec.Hiding) string {
 	if h == nil {
 		return ""
 	}
@@ -184,8 +185,8 @@ func Approvals(before, after api.Pipeline, stored string, now time.Time) string 
 		return stored
 	}
 
-	isReplaced := func(approval string) bool { return approval == "" || tablestream.ParseApprovalOfRules(approval) != 0 }
-	return strings.Join(append(slices.DeleteFunc(strings.Split(stored, ","), isReplaced), tablestream.ApprovalOfRules(now)), ",")
+	isReplaced := func(approval string) bool { return approval == "" || streamformat.ParseApprovalOfRules(approval) != 0 }
+	return strings.Join(append(slices.DeleteFunc(strings.Split(stored, ","), isReplaced), streamformat.ApprovalOfRules(now)), ",")
 }
 
 // NeedsValidation reports whether a plugin has to check the next configuration of a connector. What an edit of the rules changes
@@ -196,7 +197,7 @@ func NeedsValidation(stored, next map[string]string) bool {
 	if stored[copies.Key] == copies.Loads && next[copies.Key] == copies.Finishes {
 		stored[copies.Key] = copies.Finishes
 	}
-	for _, key := range []string{tablestream.HidingKey, ApprovedKey} {
+	for _, key := range []string{streamspec.HidingKey, ApprovedKey} {
 		delete(stored, key)
 		delete(next, key)
 	}
@@ -211,7 +212,7 @@ func (in Input) checkWaitingChanges(configs map[string]map[string]string) error 
 	}
 
 	for _, name := range pipelinefile.TargetNames(in.StoredFile) {
-		if config := configs[name]; config != nil && config[tablestream.HidingKey] == "" {
+		if config := configs[name]; config != nil && config[streamspec.HidingKey] == "" {
 			return fmt.Errorf("targets.%s would get the columns that the rules now hide with its waiting changes, since its plugin "+
 				"or that of the source can't leave them out. Upgrade those plugins, or create a new pipeline", name)
 		}
@@ -222,21 +223,21 @@ func (in Input) checkWaitingChanges(configs map[string]map[string]string) error 
 // WithSkips returns the configuration of a sink that gives up further records. It keeps the earlier skips that are ahead of the
 // sink's committed offsets.
 func WithSkips(
-	config map[string]string, skips map[string]tablestream.Skip, committed map[string]int64,
+	config map[string]string, skips map[string]streamspec.Skip, committed map[string]int64,
 ) (map[string]string, error) {
-	all := map[string]tablestream.Skip{}
-	_ = json.Unmarshal([]byte(config[tablestream.SkippedKey]), &all) // it may be empty
+	all := map[string]streamspec.Skip{}
+	_ = json.Unmarshal([]byte(config[streamspec.SkippedKey]), &all) // it may be empty
 	maps.Copy(all, skips)
-	maps.DeleteFunc(all, func(topic string, skip tablestream.Skip) bool { return skip.Before <= committed[topic] })
+	maps.DeleteFunc(all, func(topic string, skip streamspec.Skip) bool { return skip.Before <= committed[topic] })
 	if len(all) > MaxSkips {
 		return nil, fmt.Errorf("changes wait for %d tables, and those of at most %d can be given up at once: name fewer tables",
 			len(all), MaxSkips)
 	}
 
 	config = maps.Clone(config)
-	if delete(config, tablestream.SkippedKey); len(all) > 0 {
+	if delete(config, streamspec.SkippedKey); len(all) > 0 {
 		encoded, _ := json.Marshal(all) // texts and numbers always can be
-		config[tablestream.SkippedKey] = string(encoded)
+		config[streamspec.SkippedKey] = string(encoded)
 	}
 	return config, nil
 }

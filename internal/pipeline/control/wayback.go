@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -20,12 +20,12 @@ const ownTables = `(.*\.)?_penstock_.*`
 // addWayBack adds to the settings of a source what the pipeline into an old database needs.
 func (in Input) addWayBack(fixed map[string]string) {
 	if in.File.IsWayBack {
-		fixed[tablestream.OnRequestKey], fixed["table.exclude.list"] = "true", ownTables
-		fixed[tablestream.LoadsKey] = "" // only loads in ranges wait for a request
+		fixed[streamspec.OnRequestKey], fixed["table.exclude.list"] = "true", ownTables
+		fixed[streamspec.LoadsKey] = "" // only loads in ranges wait for a request
 	}
 }
 
-// WithAttaching returns the connectors of a way back, whose sink has the given value of [tablestream.AttachKey].
+// WithAttaching returns the connectors of a way back, whose sink has the given value of [streamspec.AttachKey].
 func WithAttaching(name string, connectors map[string]map[string]string, attaches bool) map[string]map[string]string {
 	sink := pipelinefile.ConnectorName(name, pipelinefile.OldName)
 	if connectors[sink] == nil {
@@ -34,8 +34,8 @@ func WithAttaching(name string, connectors map[string]map[string]string, attache
 
 	connectors = maps.Clone(connectors)
 	connectors[sink] = maps.Clone(connectors[sink])
-	if delete(connectors[sink], tablestream.AttachKey); attaches {
-		connectors[sink][tablestream.AttachKey] = "true"
+	if delete(connectors[sink], streamspec.AttachKey); attaches {
+		connectors[sink][streamspec.AttachKey] = "true"
 	}
 	return connectors
 }

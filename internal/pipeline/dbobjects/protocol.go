@@ -40,7 +40,7 @@ const (
 
 // Request is what a worker sends in a session.
 type Request struct {
-	Op Op `json:"op"` // released plugins need it as the first member
+	Op Op `json:"op"`
 
 	Namespaces []string  `json:"namespaces,omitempty"`  // the databases of MySQL to list
 	SearchPath string    `json:"search_path,omitempty"` // the worker's PATH, which a plugin does not inherit
@@ -81,8 +81,8 @@ var ErrNoResponse = errors.New("the plugin has failed, or can't copy whole datab
 // Serve responds to a message.
 func (h Handler) Serve(ctx context.Context, message []byte) ([]byte, error) {
 	var request Request
-	if err := json.Unmarshal(message, &request); err != nil {
-		return nil, fmt.Errorf("reading the request: %w", err)
+	if err := calls.DecodeRequest(message, &request); err != nil {
+		return nil, err
 	}
 
 	response, err := h(ctx, request)
@@ -95,7 +95,7 @@ func (h Handler) Serve(ctx context.Context, message []byte) ([]byte, error) {
 // Remote returns the handler that passes requests to a session. hide removes secrets from the plugin's errors.
 func Remote(session connectapi.Scanner, hide func(error) error) Handler {
 	return func(ctx context.Context, request Request) (response Response, _ error) {
-		message, _ := json.Marshal(request) // texts and numbers always can be
+		message, _ := calls.EncodeRequest(calls.Objects, request) // texts and numbers always can be
 		message, err := session.Scan(ctx, message, func([]byte) error { return errors.New("it has sent rows") })
 		if err == nil {
 			err = json.Unmarshal(message, &response)

@@ -18,6 +18,8 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/modeltest"
 )
 
@@ -61,7 +63,7 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	f := &fixture{t: t, server: modeltest.Start(dimensions), topic: &memoryTopic{}}
 	t.Cleanup(f.server.Close)
-	f.model = Model{Model: tablestream.Model{Name: "m", Dimensions: dimensions}, BatchSize: 8, Concurrency: 3}
+	f.model = Model{Model: streamspec.Model{Name: "m", Dimensions: dimensions}, BatchSize: 8, Concurrency: 3}
 	f.model.Resolve = func() (Endpoint, error) { return Endpoint{URL: f.server.URL, Model: "m", APIKey: "sesame"}, nil }
 	return f
 }
@@ -80,7 +82,7 @@ func (f *fixture) restart(dir string) {
 func (f *fixture) request(texts ...string) Request {
 	r := Request{Vector: tablestream.Vector{Model: "small", ModelID: f.model.ID(), Dimensions: dimensions}}
 	for _, text := range texts {
-		hash := tablestream.HashText(r.ModelID, text)
+		hash := streamformat.HashText(r.ModelID, text)
 		r.Texts = append(r.Texts, tablestream.VectorText{State: tablestream.TextWhole, Hash: hash, Text: text})
 	}
 	return r
@@ -392,7 +394,7 @@ func TestCleanupRemovesOnlyOldUnusedVectors(t *testing.T) {
 	f.restart(t.TempDir())
 	f.expectVectors("used", "unused")
 	list := func(_ context.Context, each func(tablestream.TextHash)) error {
-		each(tablestream.HashText(f.model.ID(), "used"))
+		each(streamformat.HashText(f.model.ID(), "used"))
 		return nil
 	}
 	failing := func(context.Context, func(tablestream.TextHash)) error { return errors.New("the source is away") }

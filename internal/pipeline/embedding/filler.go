@@ -12,6 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -54,7 +55,7 @@ func (r *row) append(dst []byte) []byte {
 		if result.State == Pending || result.State == Obsolete {
 			dst = tablestream.VectorText{}.Append(dst)
 		} else {
-			dst = tablestream.AppendVector(dst, r.texts[i].Hash, result.Vector)
+			dst = streamformat.AppendVector(dst, r.texts[i].Hash, result.Vector)
 		}
 	}
 	return dst

@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 const (
@@ -41,7 +42,7 @@ func NewPreparer(filler func() (Filler, error)) *Preparer {
 }
 
 // Needs reports whether a record may have rows with vectors.
-func (p *Preparer) Needs(value []byte) bool { return tablestream.NeedsVectors(value) }
+func (p *Preparer) Needs(value []byte) bool { return streamformat.NeedsVectors(value) }
 
 // Conditions returns what the tables wait for, and what has happened to their texts.
 func (p *Preparer) Conditions() (conditions []connectapi.Condition) {
@@ -58,12 +59,12 @@ func (p *Preparer) Conditions() (conditions []connectapi.Condition) {
 // record is a record of a table stream with its rows.
 type record struct {
 	value   []byte
-	decoded *tablestream.Record // nil if it stays as it is
+	decoded *streamformat.Record // nil if it stays as it is
 	changes []change
 }
 
 type change struct {
-	tablestream.Change
+	streamformat.Change
 	row *row // nil for a delete
 }
 
@@ -88,15 +89,15 @@ func (p *Preparer) Prepare(ctx context.Context, topic string, values [][]byte) (
 func readRecords(values [][]byte) (records []record, rows []*row, d *tablestream.Definition, err error) {
 	for _, value := range values {
 		r := record{value: value}
-		if !tablestream.NeedsVectors(value) {
+		if !streamformat.NeedsVectors(value) {
 			records = append(records, r)
 			continue
 		}
 
-		if r.decoded, err = tablestream.Decode(value, d); err != nil {
+		if r.decoded, err = streamformat.Decode(value, d); err != nil {
 			return nil, nil, nil, err
 		}
-		if kind := r.decoded.Kind; kind != tablestream.Changes && kind != tablestream.Block { // its data are no rows
+		if kind := r.decoded.Kind; kind != streamformat.Changes && kind != streamformat.Block { // its data are no rows
 			records = append(records, record{value: value})
 			continue
 		}
@@ -112,7 +113,7 @@ func readRecords(values [][]byte) (records []record, rows []*row, d *tablestream
 
 			read := change{Change: *c}
 			read.Unavailable = slices.Clone(c.Unavailable)
-			if c.Op != tablestream.Delete {
+			if c.Op != streamformat.Delete {
 				in := connectapi.NewReader(c.Row)
 				if read.row, err = readRow(d, &in); err != nil {
 					return nil, nil, nil, err
@@ -141,12 +142,12 @@ func (r record) encode() []byte {
 			filled = c.row.append(filled[:0])
 			c.Row = filled
 		}
-		if r.decoded.Kind == tablestream.Block {
+		if r.decoded.Kind == streamformat.Block {
 			if value = append(value, c.Row...); r.decoded.HasOriginals {
 				value = connectapi.AppendBytes(value, c.Originals)
 			}
 		} else {
-			value = tablestream.AppendChange(value, &c.Change)
+			value = streamformat.AppendChange(value, &c.Change)
 		}
 	}
 	return value

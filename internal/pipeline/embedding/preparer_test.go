@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // largeDimensions makes a vector take a quarter of the room of its model.
@@ -35,7 +36,7 @@ func blockFor(t *testing.T, model string) [][]byte {
 
 	text := tablestream.VectorText{State: tablestream.TextWhole, Text: "a text"}
 	row := text.Append(connectapi.AppendNull(nil))
-	r := tablestream.Record{Header: tablestream.Header{Kind: tablestream.Block}, Definition: d, Data: row}
+	r := streamformat.Record{Header: streamformat.Header{Kind: streamformat.Block}, Definition: d, Data: row}
 	return [][]byte{r.Append(nil)}
 }
 

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -39,7 +40,7 @@ const (
 
 // Model is a model of a pipeline, with its limits.
 type Model struct {
-	tablestream.Model
+	streamspec.Model
 
 	BatchSize, Concurrency             int // above 0
 	RequestsPerMinute, TokensPerMinute int // 0: there is no limit

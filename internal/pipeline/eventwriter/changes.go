@@ -6,12 +6,14 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 const hiddenCause = "its rules now hide a column that its waiting changes have"
 
 // revealedIn returns the columns that the rules hide now, but that a record with the given hiding id still reveals. h may be nil.
-func revealedIn(h *tablestream.Hiding, d *tablestream.Definition, hidingID string) []int {
+func revealedIn(h *streamspec.Hiding, d *tablestream.Definition, hidingID string) []int {
 	if h == nil || h.ID == hidingID {
 		return nil
 	}
@@ -45,11 +47,11 @@ func (t *table) envelopeOf(d *tablestream.Definition, fields fieldNames, hidingI
 }
 
 // addRecord adds the events for the changes of a record, or for the rows of a block.
-func (t *table) addRecord(r *tablestream.Record) error {
+func (t *table) addRecord(r *streamformat.Record) error {
 	s, hidden := &t.state, revealedIn(t.task.Hiding, r.Definition, r.HidingID)
 	switch {
 	case len(hidden) == 0:
-	case r.Kind == tablestream.Block:
+	case r.Kind == streamformat.Block:
 		s.abandonLoad()
 		return nil
 	case hasKeyAmong(r.Definition, hidden):
@@ -63,7 +65,7 @@ func (t *table) addRecord(r *tablestream.Record) error {
 		if err != nil {
 			return err
 		}
-		if r.Kind == tablestream.Changes && !t.advanceTo(c.Position) {
+		if r.Kind == streamformat.Changes && !t.advanceTo(c.Position) {
 			continue
 		}
 
@@ -71,7 +73,7 @@ func (t *table) addRecord(r *tablestream.Record) error {
 		if err != nil {
 			return err
 		}
-		if isHalfOfUpdate := c.Op == tablestream.Delete && ev.op == tablestream.Update; !isHalfOfUpdate {
+		if isHalfOfUpdate := c.Op == streamformat.Delete && ev.op == streamformat.Update; !isHalfOfUpdate {
 			ev.hidden, ev.sequence, ev.isOfStream = hidden, s.nextSequence(ev.millis), true
 			t.pending = append(t.pending, ev)
 		}
@@ -81,7 +83,7 @@ func (t *table) addRecord(r *tablestream.Record) error {
 }
 
 // advanceTo moves the table's position forward to a change, and reports whether consumers need that change.
-func (t *table) advanceTo(at tablestream.Position) bool {
+func (t *table) advanceTo(at streamformat.Position) bool {
 	s := &t.state
 	if at.Compare(s.Position) <= 0 {
 		return false
@@ -96,13 +98,13 @@ func (t *table) advanceTo(at tablestream.Position) bool {
 }
 
 // eventOf returns an event without its sequence.
-func (t *table) eventOf(r *tablestream.Record, c *tablestream.Change) (ev event, err error) {
+func (t *table) eventOf(r *streamformat.Record, c *streamformat.Change) (ev event, err error) {
 	if ev.envelope, err = t.envelopeOf(r.Definition, t.state.Fields, r.HidingID); err != nil {
 		return ev, err
 	}
 
 	ev.op, ev.millis = c.Op, r.Millis
-	if c.Op != tablestream.Read {
+	if c.Op != streamformat.Read {
 		ev.position = c.Position
 	}
 
@@ -115,7 +117,7 @@ func (t *table) eventOf(r *tablestream.Record, c *tablestream.Change) (ev event,
 	}
 
 	switch {
-	case c.Op != tablestream.Delete:
+	case c.Op != streamformat.Delete:
 		ev.key, ev.after, ev.unavailable = ev.envelope.keyOf(c.Row), c.Row, slices.Clone(c.Unavailable)
 	case hasKey:
 		ev.key = c.Row

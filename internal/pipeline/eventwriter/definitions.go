@@ -7,11 +7,12 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/runtime/convert"
 )
 
 // follow adopts the definition of a record. It asks for a load if the events so far no longer describe the rows.
-func (t *table) follow(r *tablestream.Record) error {
+func (t *table) follow(r *streamformat.Record) error {
 	s := &t.state
 	if s.IsDropped {
 		s.IsDropped, s.HasMoved = false, false
@@ -62,12 +63,12 @@ func (t *table) follow(r *tablestream.Record) error {
 }
 
 // ignores reports whether a record asks for rows that the consumers have chosen not to get.
-func (t *table) ignores(r *tablestream.Record) bool {
+func (t *table) ignores(r *streamformat.Record) bool {
 	return r.IsOptional && t.task.Spec.SkipsInitialLoad && t.state.Load.Phase == noLoad
 }
 
 // rescope takes a record which says that only some rows differ in the next epoch.
-func (t *table) rescope(r *tablestream.Record) {
+func (t *table) rescope(r *streamformat.Record) {
 	s := &t.state
 	if t.ignores(r) {
 		return

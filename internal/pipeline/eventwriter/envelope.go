@@ -15,10 +15,11 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/format/avroname"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // truncate is the operation of the event after which all rows of a table without a key are gone.
-const truncate tablestream.Op = 't'
+const truncate streamformat.Op = 't'
 
 const placeholder = "__debezium_unavailable_value"
 
@@ -28,7 +29,7 @@ const wholeOldRow = "before.*"
 // event is a change that has yet to be converted. Its rows are those of the table stream.
 type event struct {
 	envelope *envelope
-	op       tablestream.Op
+	op       streamformat.Op
 
 	key, before, after  []byte                // empty if it has none
 	unavailable, hidden []int                 // indexes of columns
@@ -37,9 +38,9 @@ type event struct {
 	millis      int64
 	transaction []byte
 	sequence    int64
-	position    tablestream.Position // zero unless it is a change of the log
-	rowNumber   int64                // in a load in ranges
-	isOfStream  bool                 // it has a sequence of its own
+	position    streamformat.Position // zero unless it is a change of the log
+	rowNumber   int64                 // in a load in ranges
+	isOfStream  bool                  // it has a sequence of its own
 }
 
 var sourceSchema = connectapi.NewStruct("io.penstock.Source").
@@ -83,7 +84,7 @@ func newEnvelope(spec *eventspec.Spec, d *tablestream.Definition, fields fieldNa
 			`Give it one with "key" in its rule, or remove format`)
 	}
 
-	sum := sha256.Sum256([]byte(tablestream.TopicOf(spec.Prefix, d.Name)))
+	sum := sha256.Sum256([]byte(streamformat.TopicOf(spec.Prefix, d.Name)))
 	e := &envelope{definition: d, spec: spec, topic: spec.TopicOf(d.Name), idPrefix: hex.EncodeToString(sum[:6])}
 
 	database, namespace := d.Name.Namespace, ""
@@ -244,7 +245,7 @@ func (ev *event) appendID(dst []byte) []byte {
 	const maxKeyBytes = 16
 
 	dst = append(dst, ev.envelope.idPrefix...)
-	if ev.position != (tablestream.Position{}) {
+	if ev.position != (streamformat.Position{}) {
 		for _, n := range ev.position {
 			dst = strconv.AppendUint(append(dst, '-'), n, 16)
 		}
@@ -252,7 +253,7 @@ func (ev *event) appendID(dst []byte) []byte {
 	}
 
 	dst = append(strconv.AppendInt(append(dst, '-'), ev.sequence, 16), '-')
-	if ev.op == tablestream.Read && !ev.isOfStream {
+	if ev.op == streamformat.Read && !ev.isOfStream {
 		dst = append(strconv.AppendUint(dst, xxhash.Sum64(ev.after), 16), '-')
 	}
 
@@ -276,7 +277,7 @@ func (ev *event) appendValue(dst, id []byte, now time.Time) []byte {
 	switch {
 	case len(ev.before) > 0:
 		dst = e.appendRow(connectapi.AppendNotNull(dst), ev.before, ev.hidden, nil)
-	case ev.op == tablestream.Delete:
+	case ev.op == streamformat.Delete:
 		dst = e.appendKeyAsRow(connectapi.AppendNotNull(dst), ev.key)
 	default:
 		dst = connectapi.AppendNull(dst)
@@ -288,7 +289,7 @@ func (ev *event) appendValue(dst, id []byte, now time.Time) []byte {
 	}
 
 	dst = connectapi.AppendInt(connectapi.AppendString(dst, e.spec.Pipeline), ev.millis)
-	dst = connectapi.AppendString(dst, strconv.FormatBool(ev.op == tablestream.Read))
+	dst = connectapi.AppendString(dst, strconv.FormatBool(ev.op == streamformat.Read))
 	dst = appendOptional(append(dst, e.origin...), ev.transaction)
 	dst = connectapi.AppendInt(connectapi.AppendBytes(dst, id), ev.sequence)
 	dst = ev.appendUnavailable(dst)
@@ -302,7 +303,7 @@ func (ev *event) appendValue(dst, id []byte, now time.Time) []byte {
 
 // appendUnavailable appends the names of the fields that the source's log has left out, and wholeOldRow, or null.
 func (ev *event) appendUnavailable(dst []byte) []byte {
-	hadOldRow := ev.op == tablestream.Update || ev.op == tablestream.Delete
+	hadOldRow := ev.op == streamformat.Update || ev.op == streamformat.Delete
 	lacksOldRow := ev.envelope.spec.HasOldValues && hadOldRow && len(ev.before) == 0
 
 	count := len(ev.unavailable)

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -141,8 +141,8 @@ func (t *table) admit(r request) response {
 
 func (t *table) addRows(ctx context.Context, rows []byte, hasOriginals bool) (count int64, err error) {
 	s := &t.state
-	block := &tablestream.Record{Definition: s.Definition, Data: rows}
-	block.Kind, block.HasOriginals, block.HidingID = tablestream.Block, hasOriginals, s.Load.HidingID
+	block := &streamformat.Record{Definition: s.Definition, Data: rows}
+	block.Kind, block.HasOriginals, block.HidingID = streamformat.Block, hasOriginals, s.Load.HidingID
 	block.Millis = s.Sequence / 1000 // the start of the round, so that a repeated row has the same time
 
 	for c, err := range block.All() {
@@ -234,8 +234,8 @@ func (w *rangeWriter) EndRange(_ context.Context, end load.RangeEnd) (wantsMore 
 	return false, nil
 }
 
-func (w *rangeWriter) Commit(ctx context.Context) (tablestream.Receipt, error) {
-	return tablestream.Receipt{Rows: w.rows}, w.send(ctx, opCommit, nil)
+func (w *rangeWriter) Commit(ctx context.Context) (streamformat.Receipt, error) {
+	return streamformat.Receipt{Rows: w.rows}, w.send(ctx, opCommit, nil)
 }
 
 // Discard does nothing, since events can't be taken back. The range is sent again.

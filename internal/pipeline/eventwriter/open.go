@@ -17,6 +17,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -26,10 +27,10 @@ import (
 // Config holds the settings and the dependencies of a [Task].
 type Config struct {
 	Spec       eventspec.Spec
-	Tables     []string                    // patterns; none: all
-	Skips      map[string]tablestream.Skip // by the topic of a stream
-	Hiding     *tablestream.Hiding         // may be nil
-	QueueBytes int64                       // limits the undelivered events of each table
+	Tables     []string                   // patterns; none: all
+	Skips      map[string]streamspec.Skip // by the topic of a stream
+	Hiding     *streamspec.Hiding         // may be nil
+	QueueBytes int64                      // limits the undelivered events of each table
 
 	Clients              *kafka.Clients
 	Overrides            map[string]string // of the producer of events

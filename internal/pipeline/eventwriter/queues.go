@@ -18,6 +18,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
@@ -65,7 +66,7 @@ func (k *Task) storeLayout(ctx context.Context, e *envelope) error {
 
 // Mask removes the values that the present rules hide from the queued events of one target. It is safe for concurrent use.
 type Mask struct {
-	hiding  *tablestream.Hiding
+	hiding  *streamspec.Hiding
 	clients *kafka.Clients
 	mayRead func(topic string) bool
 
@@ -81,7 +82,7 @@ type maskedLayout struct {
 }
 
 // NewMask returns the mask of a follower. hiding may be nil.
-func NewMask(hiding *tablestream.Hiding, clients *kafka.Clients, mayRead func(topic string) bool) *Mask {
+func NewMask(hiding *streamspec.Hiding, clients *kafka.Clients, mayRead func(topic string) bool) *Mask {
 	return &Mask{hiding: hiding, clients: clients, mayRead: mayRead, layouts: map[string]maskedLayout{}}
 }
 
@@ -162,7 +163,7 @@ func (m *Mask) readLayouts(ctx context.Context, topic string) error {
 	})
 }
 
-func (l layout) under(hiding *tablestream.Hiding) maskedLayout {
+func (l layout) under(hiding *streamspec.Hiding) maskedLayout {
 	masked, hidden := maskedLayout{sendsRows: l.SendsRows}, revealedIn(hiding, l.Definition, l.HidingID)
 	for _, i := range hidden {
 		masked.hiddenFields = append(masked.hiddenFields, l.Fields[i])

@@ -10,11 +10,13 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
-func hidingOf(rule tablestream.Rule) *tablestream.Hiding {
+func hidingOf(rule streamspec.Rule) *streamspec.Hiding {
 	rule.Match = "t"
-	return &tablestream.Hiding{ID: "new", Rules: []tablestream.Rule{rule}}
+	return &streamspec.Hiding{ID: "new", Rules: []streamspec.Rule{rule}}
 }
 
 func newQueueFixture(t *testing.T) *fixture {
@@ -32,7 +34,7 @@ func (f *fixture) redefine(change func(*tablestream.Definition)) {
 }
 
 // deliver waits for some records in the queue, and returns what a follower with some rules would get of each.
-func (f *fixture) deliver(count int, hiding *tablestream.Hiding) (events []string) {
+func (f *fixture) deliver(count int, hiding *streamspec.Hiding) (events []string) {
 	mask := NewMask(hiding, f.cfg.Clients, f.cfg.MayRead)
 	f.await("the events are queued", func() bool {
 		events = nil
@@ -70,14 +72,14 @@ func TestQueuedEventsLoseNewlyHiddenValues(t *testing.T) {
 			f := newQueueFixture(t)
 			f.hasSchemas, f.cfg.Spec.SendsRows, f.cfg.Spec.Names, f.cfg.Spec.HasOldValues = c.hasSchemas, c.sendsRows, c.names, true
 			f.redefine(func(d *tablestream.Definition) { d.Columns[1].Name, d.Columns[1].RenamedFrom = "MyNote", "note" })
-			change := &tablestream.Change{Op: tablestream.Update, Position: tablestream.Position{1}, Row: rowOf(1, `"secret"`)}
-			detail := &tablestream.Detail{Position: change.Position, Op: change.Op, Before: rowOf(1, "old secret")}
-			header := tablestream.Header{Kind: tablestream.Changes, Details: tablestream.Details{}.Append(detail)}
-			f.send(header, tablestream.AppendChange(nil, change))
+			change := &streamformat.Change{Op: streamformat.Update, Position: streamformat.Position{1}, Row: rowOf(1, `"secret"`)}
+			detail := &streamformat.Detail{Position: change.Position, Op: change.Op, Before: rowOf(1, "old secret")}
+			header := streamformat.Header{Kind: streamformat.Changes, Details: streamformat.Details{}.Append(detail)}
+			f.send(header, streamformat.AppendChange(nil, change))
 			f.start()
 
 			unmasked := f.deliver(1, nil)[0]
-			masked := f.deliver(1, hidingOf(tablestream.Rule{Mask: map[string]string{"note": "hash"}}))[0]
+			masked := f.deliver(1, hidingOf(streamspec.Rule{Mask: map[string]string{"note": "hash"}}))[0]
 
 			if !strings.Contains(unmasked, "secret") || strings.Contains(masked, "secret") || !strings.Contains(masked, c.want) {
 				t.Errorf("the event is %s, and under the mask %s", unmasked, masked)
@@ -91,13 +93,13 @@ func TestQueuedEventsLoseNewlyHiddenValues(t *testing.T) {
 
 func TestOnlyEventsFromBeforeAMaskAreChanged(t *testing.T) {
 	f := newQueueFixture(t)
-	f.mark(tablestream.StepBegin, 1)
+	f.mark(streamformat.StepBegin, 1)
 	f.start()
 	f.must(f.write(f.openRange(1, 0), 1, "secret"))
-	f.mark(tablestream.StepEnd, 1)
+	f.mark(streamformat.StepEnd, 1)
 	f.deliver(1, nil)
 	f.stop()
-	f.cfg.Hiding, f.hidingID = hidingOf(tablestream.Rule{Mask: map[string]string{"note": "hash"}}), "new"
+	f.cfg.Hiding, f.hidingID = hidingOf(streamspec.Rule{Mask: map[string]string{"note": "hash"}}), "new"
 	f.update(2, "a1b2")
 	f.start()
 
@@ -110,11 +112,11 @@ func TestOnlyEventsFromBeforeAMaskAreChanged(t *testing.T) {
 
 func TestQueuedEventsWithAHiddenKeyAreAGap(t *testing.T) {
 	f := newQueueFixture(t)
-	c := &tablestream.Change{Op: tablestream.Delete, Position: tablestream.Position{1}, Row: connectapi.AppendInt(nil, 1)}
-	f.send(tablestream.Header{Kind: tablestream.Changes}, tablestream.AppendChange(nil, c))
+	c := &streamformat.Change{Op: streamformat.Delete, Position: streamformat.Position{1}, Row: connectapi.AppendInt(nil, 1)}
+	f.send(streamformat.Header{Kind: streamformat.Changes}, streamformat.AppendChange(nil, c))
 	f.start()
 
-	for _, event := range f.deliver(2, hidingOf(tablestream.Rule{Mask: map[string]string{"id": "hash"}})) {
+	for _, event := range f.deliver(2, hidingOf(streamspec.Rule{Mask: map[string]string{"id": "hash"}})) {
 		if !strings.HasPrefix(event, "gap: the events of table shop.t lack changes") {
 			t.Errorf("the follower gets %s", event)
 		}
@@ -126,7 +128,7 @@ func TestAQueuedEventWithoutALayoutIsNotDeliveredAfterANewMask(t *testing.T) {
 	r := &kgo.Record{Topic: f.cfg.Spec.TopicOf(f.definition.Name), Value: []byte(`{"after":{"note":"secret"}}`)}
 
 	_, err := NewMask(nil, f.cfg.Clients, f.cfg.MayRead).Screen(t.Context(), r)
-	_, refusal := NewMask(hidingOf(tablestream.Rule{Exclude: []string{"note"}}), f.cfg.Clients, f.cfg.MayRead).Screen(t.Context(), r)
+	_, refusal := NewMask(hidingOf(streamspec.Rule{Exclude: []string{"note"}}), f.cfg.Clients, f.cfg.MayRead).Screen(t.Context(), r)
 
 	if err != nil || !strings.Contains(fmt.Sprint(refusal), "resync p TABLE --target bus --skip-waiting") {
 		t.Errorf("without a mask the error is %v, and with one %v", err, refusal)
@@ -141,12 +143,12 @@ func TestAKeyThatIsHiddenLaterGetsNoDeletes(t *testing.T) {
 	f.expect("usecretsecret")
 	f.stop()
 
-	f.cfg.Hiding, f.hidingID = hidingOf(tablestream.Rule{Mask: map[string]string{"note": "hash"}}), "new"
+	f.cfg.Hiding, f.hidingID = hidingOf(streamspec.Rule{Mask: map[string]string{"note": "hash"}}), "new"
 	f.redefine(func(d *tablestream.Definition) { d.Epoch, d.SecretID = "next", "s" })
 	f.start()
-	f.mark(tablestream.StepBegin, 1)
+	f.mark(streamformat.StepBegin, 1)
 	f.must(f.write(f.openRange(1, 0), 1, "a1b2"))
-	f.mark(tablestream.StepEnd, 1)
+	f.mark(streamformat.StepEnd, 1)
 
 	f.expect("usecretsecret ra1b2a1b2")
 	if conditions := fmt.Sprint(f.task.Report().Status.Conditions); !strings.Contains(conditions, "lack the deletes") {

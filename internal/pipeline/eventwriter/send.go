@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/format/changeevent"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
@@ -64,7 +64,7 @@ func (t *table) storeKeys(ctx context.Context) error {
 			}
 			t.hasKeysTopic = true
 		}
-		if ev.op != tablestream.Delete {
+		if ev.op != streamformat.Delete {
 			k.store.produce(ctx, &kgo.Record{Topic: topic, Key: t.storedKey(ev.key), Value: generation, Timestamp: now}, done)
 		}
 	}
@@ -158,7 +158,7 @@ func (t *table) produceEvents(ctx context.Context) error {
 			}
 		}
 
-		if ev.op == tablestream.Delete && len(ev.key) > 0 {
+		if ev.op == streamformat.Delete && len(ev.key) > 0 {
 			t.deletedKeys[string(t.storedKey(ev.key))] = t.checkpoints + 1
 		} else if len(t.deletedKeys) > 0 {
 			delete(t.deletedKeys, string(t.storedKey(ev.key)))
@@ -189,7 +189,7 @@ func (t *table) produceEvent(ctx context.Context, ev *event, now time.Time, done
 	t.rules.Open.Place(r)
 
 	var tombstone *kgo.Record
-	if ev.op == tablestream.Delete && r.Key != nil {
+	if ev.op == streamformat.Delete && r.Key != nil {
 		tombstone = &kgo.Record{Topic: r.Topic, Partition: r.Partition, Timestamp: now, Key: r.Key, Headers: r.Headers}
 	}
 	if tombstone == nil || !k.Spec.SendsRows {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // stateVersion is the version in which states are written. Version 1 has the same members, apart from scopes.
@@ -20,11 +21,11 @@ type state struct {
 
 	DestinationID string `json:"destination_id,omitempty"` // the id of the events' topic, see destinations.go
 
-	Offset   int64                `json:"offset"` // of the next record
-	Position tablestream.Position `json:"position"`
-	Barrier  int64                `json:"barrier,omitempty"`
-	Sequence int64                `json:"sequence,omitempty"` // the last one; 0: there was no event and no load
-	Skipped  int64                `json:"skipped,omitempty"`  // the offset of the last skip that was carried out
+	Offset   int64                 `json:"offset"` // of the next record
+	Position streamformat.Position `json:"position"`
+	Barrier  int64                 `json:"barrier,omitempty"`
+	Sequence int64                 `json:"sequence,omitempty"` // the last one; 0: there was no event and no load
+	Skipped  int64                 `json:"skipped,omitempty"`  // the offset of the last skip that was carried out
 
 	Definition     *tablestream.Definition `json:"definition"`
 	HidingID       string                  `json:"hiding,omitempty"`          // of the record that has brought the definition
@@ -64,13 +65,13 @@ const (
 type loadState struct {
 	DiscardsRows bool `json:"discards,omitempty"` // see eventspec.Spec.DiscardsInitialLoad
 
-	Phase    phase                `json:"phase"`
-	Round    int                  `json:"round,omitempty"`
-	Until    int64                `json:"until,omitempty"`
-	Snapshot tablestream.Position `json:"snapshot,omitzero"` // at which a table without a key was read
-	HidingID string               `json:"hiding,omitempty"`
-	Sweeps   bool                 `json:"sweeps,omitempty"` // consumers may have had rows before it
-	Scope    *tablestream.Scope   `json:"scope,omitempty"`  // nil: all rows
+	Phase    phase                 `json:"phase"`
+	Round    int                   `json:"round,omitempty"`
+	Until    int64                 `json:"until,omitempty"`
+	Snapshot streamformat.Position `json:"snapshot,omitzero"` // at which a table without a key was read
+	HidingID string                `json:"hiding,omitempty"`
+	Sweeps   bool                  `json:"sweeps,omitempty"` // consumers may have had rows before it
+	Scope    *tablestream.Scope    `json:"scope,omitempty"`  // nil: all rows
 }
 
 var storedPhases = [...]phase{follow.Copying: copying, follow.Replaying: replaying, follow.InBlocks: inBlocks}

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/keyhash"
 	"github.com/penstockio/penstock/internal/pipeline/scopes"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -95,7 +96,7 @@ func (t *table) runSweep(ctx context.Context, w *sweep) (err error) {
 	kept, layout := connectapi.AppendInt(nil, w.Keeps), connectapi.AppendInt(nil, w.KeyLayout)
 	err = k.readTopic(ctx, topic, func(r *kgo.Record) error {
 		switch key, hasLayout := bytes.CutPrefix(r.Key, layout); {
-		case !hasLayout, !within.HasChange(w.Definition, &tablestream.Change{Op: tablestream.Delete, Row: key}):
+		case !hasLayout, !within.HasChange(w.Definition, &streamformat.Change{Op: streamformat.Delete, Row: key}):
 			return nil
 		case r.Value == nil || bytes.Equal(r.Value, kept):
 			return vanished.Remove(key)
@@ -149,7 +150,7 @@ func (t *table) deleteKeys(ctx context.Context, w *sweep, keys [][]byte) error {
 
 	for _, key := range keys {
 		if _, isDeleted := t.deletedKeys[string(t.storedKey(key))]; !isDeleted {
-			ev := event{envelope: e, op: tablestream.Delete, key: key, millis: w.Millis, sequence: w.Sequence}
+			ev := event{envelope: e, op: streamformat.Delete, key: key, millis: w.Millis, sequence: w.Sequence}
 			t.pending = append(t.pending, ev)
 		}
 	}

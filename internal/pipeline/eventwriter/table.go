@@ -10,6 +10,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
@@ -56,14 +58,14 @@ type table struct {
 func (t *table) take(ctx context.Context, offset int64, value []byte) error {
 	isJump := offset != t.cursor
 	t.cursor = offset + 1
-	r, err := tablestream.Decode(value, t.decoded)
+	r, err := streamformat.Decode(value, t.decoded)
 	if err != nil {
 		return err
 	}
 	t.decoded = r.Definition
 
 	// The keys of the pending events are stored with the present generation and layout.
-	if len(t.pending) > 0 && (r.Kind != tablestream.Changes || r.Definition != t.state.Definition) {
+	if len(t.pending) > 0 && (r.Kind != streamformat.Changes || r.Definition != t.state.Definition) {
 		if err := t.send(ctx); err != nil {
 			return err
 		}
@@ -91,16 +93,16 @@ func (t *table) take(ctx context.Context, offset int64, value []byte) error {
 }
 
 // next asks the state machine (package follow) what to do for the record at an offset.
-func (t *table) next(offset int64, r *tablestream.Record) (follow.State, []follow.Action) {
+func (t *table) next(offset int64, r *streamformat.Record) (follow.State, []follow.Action) {
 	p := t.state.progress()
 	p.Target, p.Offset = t.task.Spec.Target, offset
-	p.MindsGaps = r.Reason != tablestream.FirstLoadReason || t.state.Sequence != 0
+	p.MindsGaps = r.Reason != streamformat.FirstLoadReason || t.state.Sequence != 0
 	return p.Next(offset, r)
 }
 
 // lookForEndOfRound begins the replay if no more rows of the present round can come. Consumers need the changes that have waited
 // even if the load is given up, so all other actions wait for the replay.
-func (t *table) lookForEndOfRound(offset int64, r *tablestream.Record, isJump bool) {
+func (t *table) lookForEndOfRound(offset int64, r *streamformat.Record, isJump bool) {
 	s := &t.state
 	next, _ := t.next(offset, r)
 	if !isJump && next.Phase == follow.Copying && next.Generation == s.Generation {
@@ -115,7 +117,7 @@ func (t *table) lookForEndOfRound(offset int64, r *tablestream.Record, isJump bo
 }
 
 // apply carries out the actions for a record. If a sweep must run first, the offset stays before the record.
-func (t *table) apply(offset int64, r *tablestream.Record) error {
+func (t *table) apply(offset int64, r *streamformat.Record) error {
 	s := &t.state
 	next, actions := t.next(offset, r)
 	for _, action := range actions {
@@ -137,7 +139,7 @@ func (t *table) apply(offset int64, r *tablestream.Record) error {
 }
 
 // needsDefinition reports whether the table has to follow the definition of a record before an action.
-func needsDefinition(action follow.Action, r *tablestream.Record) bool {
+func needsDefinition(action follow.Action, r *streamformat.Record) bool {
 	switch action.Kind {
 	case follow.Describe, follow.Apply, follow.Truncate, follow.AskForLoad, follow.BeginLoad, follow.AddBlock:
 		return true
@@ -146,7 +148,7 @@ func needsDefinition(action follow.Action, r *tablestream.Record) bool {
 }
 
 // carryOut updates the state and adds the events for an action.
-func (t *table) carryOut(action follow.Action, r *tablestream.Record) error {
+func (t *table) carryOut(action follow.Action, r *streamformat.Record) error {
 	switch s := &t.state; action.Kind {
 	case follow.NoteGap:
 		s.Position = action.Position
@@ -177,11 +179,11 @@ func (t *table) carryOut(action follow.Action, r *tablestream.Record) error {
 	return nil
 }
 
-func (t *table) isUnwantedLoad(r *tablestream.Record) bool {
-	return t.task.Spec.SkipsInitialLoad && r.Reason == tablestream.FirstLoadReason && !t.state.NeedsLoad
+func (t *table) isUnwantedLoad(r *streamformat.Record) bool {
+	return t.task.Spec.SkipsInitialLoad && r.Reason == streamformat.FirstLoadReason && !t.state.NeedsLoad
 }
 
-func (t *table) beginLoad(r *tablestream.Record) error {
+func (t *table) beginLoad(r *streamformat.Record) error {
 	s := &t.state
 	s.abandonLoad()
 	s.Generation, t.task.isUrgent = r.Generation, true
@@ -238,7 +240,7 @@ func (t *table) beginLoad(r *tablestream.Record) error {
 }
 
 // beginRound lets the copiers go on after a replay, unless that has spoiled the load.
-func (t *table) beginRound(r *tablestream.Record) {
+func (t *table) beginRound(r *streamformat.Record) {
 	s := &t.state
 	if s.NeedsLoad {
 		s.abandonLoad()
@@ -248,7 +250,7 @@ func (t *table) beginRound(r *tablestream.Record) {
 	s.nextSequence(r.Millis)
 }
 
-func (t *table) endLoad(r *tablestream.Record) {
+func (t *table) endLoad(r *streamformat.Record) {
 	s := &t.state
 	if s.Load.Sweeps && !s.NeedsLoad {
 		t.beginSweep(s.Generation, r.Millis)
@@ -309,7 +311,7 @@ func (t *table) reportGap() {
 func (t *table) reportMissing(text string) {
 	name := t.state.Definition.Name.String()
 	t.task.status.Set(connectapi.Condition{
-		Code:     tablestream.CodeChangesMissing,
+		Code:     streamspec.CodeChangesMissing,
 		Subject:  connectapi.Subject{Topic: t.stream, Table: name},
 		Severity: connectapi.SeverityDataLoss,
 		Message:  fmt.Sprintf("the events of table %s %s", name, text),

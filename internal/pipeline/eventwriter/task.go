@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
@@ -199,7 +199,7 @@ func (t *table) checkTopicID(id string) {
 	if s.TopicID != "" && id != "" && s.TopicID != id && s.Definition != nil {
 		t.noteGap("the topic with its waiting changes was deleted")
 		s.abandonLoad()
-		s.Offset, s.Skipped, s.Position, t.isDirty, t.mustSeek = 0, 0, tablestream.Position{}, true, true
+		s.Offset, s.Skipped, s.Position, t.isDirty, t.mustSeek = 0, 0, streamformat.Position{}, true, true
 	}
 	s.TopicID = cmp.Or(id, s.TopicID)
 }

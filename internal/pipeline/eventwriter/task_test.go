@@ -18,6 +18,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/kafkatest"
 	"github.com/penstockio/penstock/runtime/convert"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -92,10 +94,10 @@ func (f *fixture) start() {
 	f.Cleanup(f.stop)
 }
 
-func (f *fixture) send(h tablestream.Header, data []byte) {
+func (f *fixture) send(h streamformat.Header, data []byte) {
 	f.position++
-	h.Position, h.HidingID = tablestream.Position{f.position}, f.hidingID
-	r := tablestream.Record{Header: h, Definition: f.definition, Data: data}
+	h.Position, h.HidingID = streamformat.Position{f.position}, f.hidingID
+	r := streamformat.Record{Header: h, Definition: f.definition, Data: data}
 	f.must(f.client.ProduceSync(f.Context(), &kgo.Record{Topic: stream, Value: r.Append(nil)}).FirstErr())
 }
 
@@ -104,13 +106,13 @@ func rowOf(id int64, note string) []byte {
 }
 
 func (f *fixture) update(id int64, note string) {
-	c := &tablestream.Change{Op: tablestream.Update, Position: tablestream.Position{f.position + 1}, Row: rowOf(id, note)}
-	f.send(tablestream.Header{Kind: tablestream.Changes}, tablestream.AppendChange(nil, c))
+	c := &streamformat.Change{Op: streamformat.Update, Position: streamformat.Position{f.position + 1}, Row: rowOf(id, note)}
+	f.send(streamformat.Header{Kind: streamformat.Changes}, streamformat.AppendChange(nil, c))
 }
 
-func (f *fixture) mark(step tablestream.Step, generation int64) {
-	mark := &tablestream.RangeMark{Step: step}
-	f.send(tablestream.Header{Kind: tablestream.Describe, Generation: generation, Targets: []string{"bus"}, Ranges: mark}, nil)
+func (f *fixture) mark(step streamformat.Step, generation int64) {
+	mark := &streamformat.RangeMark{Step: step}
+	f.send(streamformat.Header{Kind: streamformat.Describe, Generation: generation, Targets: []string{"bus"}, Ranges: mark}, nil)
 }
 
 func (f *fixture) await(what string, isMet func() bool) {
@@ -147,7 +149,7 @@ func (f *fixture) status() connectapi.TableStatus {
 func (f *fixture) expect(want string) {
 	f.Helper()
 	barrier := int64(f.position)
-	f.send(tablestream.Header{Kind: tablestream.Describe, Barrier: barrier}, nil)
+	f.send(streamformat.Header{Kind: streamformat.Describe, Barrier: barrier}, nil)
 	f.await("the barrier is reported", func() bool { return f.status().Barrier == barrier })
 
 	var got []string
@@ -180,18 +182,18 @@ func (f *fixture) expect(want string) {
 
 func TestNoLoadedRowFollowsANewerChange(t *testing.T) {
 	f := newFixture(t)
-	f.mark(tablestream.StepBegin, 1)
+	f.mark(streamformat.StepBegin, 1)
 	f.update(1, "new")
 	f.start()
 
 	frozen := f.openRange(1, 0)
 	f.must(f.write(f.openRange(1, 0), 1, "old"))
-	f.mark(tablestream.StepReplay, 1)
+	f.mark(streamformat.StepReplay, 1)
 	f.must(f.write(f.openRange(1, 1), 2, "old"))
 	if f.write(frozen, 1, "stale") == nil {
 		t.Error("a copier of the first round has written in the second")
 	}
-	f.mark(tablestream.StepEnd, 1)
+	f.mark(streamformat.StepEnd, 1)
 
 	f.expect("r1old u1new r2old")
 }
@@ -201,8 +203,8 @@ func TestTheSkippedLoadOfAPolledTableRunsWithoutEvents(t *testing.T) {
 	f.cfg.Spec.SkipsInitialLoad, f.cfg.Spec.DiscardsInitialLoad = true, true
 	f.start()
 
-	begin := tablestream.Header{Kind: tablestream.Describe, Targets: []string{"bus"}, Reason: tablestream.FirstLoadReason}
-	begin.Ranges = &tablestream.RangeMark{Step: tablestream.StepBegin}
+	begin := streamformat.Header{Kind: streamformat.Describe, Targets: []string{"bus"}, Reason: streamformat.FirstLoadReason}
+	begin.Ranges = &streamformat.RangeMark{Step: streamformat.StepBegin}
 	for begin.Generation = 1; begin.Generation <= 2; begin.Generation++ { // the first load is interrupted
 		f.send(begin, nil)
 		f.must(f.write(f.openRange(begin.Generation, 0), 1, "old"))
@@ -210,7 +212,7 @@ func TestTheSkippedLoadOfAPolledTableRunsWithoutEvents(t *testing.T) {
 		f.start()
 		f.must(f.write(f.openRange(begin.Generation, 0), 2, "old"))
 	}
-	f.mark(tablestream.StepEnd, 2)
+	f.mark(streamformat.StepEnd, 2)
 	f.update(1, "new")
 
 	f.expect("u1new")
@@ -226,11 +228,11 @@ func TestVanishedKeysAreDeletedByATaskOnAnotherWorker(t *testing.T) {
 
 	f.cfg.Folder = t.TempDir()
 	f.start()
-	f.mark(tablestream.StepBegin, 1)
+	f.mark(streamformat.StepBegin, 1)
 	f.must(f.write(f.openRange(1, 0), 2, "b"))
 	f.update(3, "b")
-	f.mark(tablestream.StepEnd, 1)
-	f.send(tablestream.Header{Kind: tablestream.Truncate}, nil)
+	f.mark(streamformat.StepEnd, 1)
+	f.send(streamformat.Header{Kind: streamformat.Truncate}, nil)
 	f.update(2, "c")
 
 	f.expect("u1a u2a r2b u3b d1 -1 d2 -2 d3 -3 u2c")
@@ -238,7 +240,7 @@ func TestVanishedKeysAreDeletedByATaskOnAnotherWorker(t *testing.T) {
 
 func TestAReplacedTaskWritesNothing(t *testing.T) {
 	f := newFixture(t)
-	f.mark(tablestream.StepBegin, 1)
+	f.mark(streamformat.StepBegin, 1)
 	f.start()
 	w, replaced := f.openRange(1, 0), f.task
 	f.start()
@@ -251,7 +253,7 @@ func TestAReplacedTaskWritesNothing(t *testing.T) {
 		t.Error("the old task has written a row")
 	}
 	f.update(1, "new")
-	f.mark(tablestream.StepEnd, 1)
+	f.mark(streamformat.StepEnd, 1)
 
 	f.expect("u1new")
 }
@@ -259,7 +261,7 @@ func TestAReplacedTaskWritesNothing(t *testing.T) {
 func TestWaitingChangesLoseNewlyHiddenValues(t *testing.T) {
 	f := newFixture(t)
 	f.update(1, "secret")
-	f.cfg.Hiding = &tablestream.Hiding{ID: "new", Rules: []tablestream.Rule{{Match: "t", Exclude: []string{"note"}}}}
+	f.cfg.Hiding = &streamspec.Hiding{ID: "new", Rules: []streamspec.Rule{{Match: "t", Exclude: []string{"note"}}}}
 
 	f.start()
 
@@ -268,10 +270,10 @@ func TestWaitingChangesLoseNewlyHiddenValues(t *testing.T) {
 
 func TestWaitingChangesLoseTheOldValuesOfUnlistedColumns(t *testing.T) {
 	f := newFixture(t)
-	c := &tablestream.Change{Op: tablestream.Update, Position: tablestream.Position{1}, Row: rowOf(1, "secret")}
-	details := tablestream.Details{}.Append(&tablestream.Detail{Position: c.Position, Op: c.Op, Before: rowOf(1, "old secret")})
-	f.send(tablestream.Header{Kind: tablestream.Changes, Details: details}, tablestream.AppendChange(nil, c))
-	f.cfg.Hiding = &tablestream.Hiding{ID: "new", Rules: []tablestream.Rule{{Match: "t", Columns: []string{"id"}}}}
+	c := &streamformat.Change{Op: streamformat.Update, Position: streamformat.Position{1}, Row: rowOf(1, "secret")}
+	details := streamformat.Details{}.Append(&streamformat.Detail{Position: c.Position, Op: c.Op, Before: rowOf(1, "old secret")})
+	f.send(streamformat.Header{Kind: streamformat.Changes, Details: details}, streamformat.AppendChange(nil, c))
+	f.cfg.Hiding = &streamspec.Hiding{ID: "new", Rules: []streamspec.Rule{{Match: "t", Columns: []string{"id"}}}}
 	f.cfg.Spec.HasOldValues = true
 
 	f.start()
@@ -290,7 +292,7 @@ func TestAPausedTableKeepsItsRowsThoughItLacksItsKey(t *testing.T) {
 	f.update(1, "a")
 	f.definition.Key, f.definition.IsProvisional = nil, true
 	f.must(f.definition.Seal())
-	f.send(tablestream.Header{Kind: tablestream.Invalid, IsRewrite: true}, nil)
+	f.send(streamformat.Header{Kind: streamformat.Invalid, IsRewrite: true}, nil)
 
 	f.start()
 
@@ -300,7 +302,7 @@ func TestAPausedTableKeepsItsRowsThoughItLacksItsKey(t *testing.T) {
 func TestALoadWaitsForTheFollower(t *testing.T) {
 	f := newFixture(t)
 	f.cfg.Spec.Follower, f.cfg.QueueBytes = "follower", 1
-	f.mark(tablestream.StepBegin, 1)
+	f.mark(streamformat.StepBegin, 1)
 	f.start()
 	w := f.openRange(1, 0)
 	f.must(f.write(w, 1, "a"))
@@ -318,7 +320,7 @@ func TestALoadWaitsForTheFollower(t *testing.T) {
 func TestAnEmptyQueueHasRoomAfterTheOffsetsOfItsFollowerHaveExpired(t *testing.T) {
 	f := newFixture(t)
 	f.cfg.Spec.Follower, f.cfg.QueueBytes = "follower", 1
-	f.mark(tablestream.StepBegin, 1)
+	f.mark(streamformat.StepBegin, 1)
 	f.start()
 	f.must(f.write(f.openRange(1, 0), 1, "a"))
 	var delivered kadm.Offsets
@@ -361,7 +363,7 @@ func (f *fixture) sources() (sources []map[string]any) {
 
 func TestARowThatIsLoadedAgainKeepsItsIDOnlyIfItIsUnchanged(t *testing.T) {
 	f := newFixture(t)
-	f.mark(tablestream.StepBegin, 1)
+	f.mark(streamformat.StepBegin, 1)
 	f.start()
 	f.must(f.write(f.openRange(1, 0), 1, "a"))
 	f.stop()
@@ -379,7 +381,7 @@ func TestARepeatedRangeWithoutAKeyMakesItsLoadBeginAgain(t *testing.T) {
 	f := newFixture(t)
 	f.definition = &tablestream.Definition{Name: f.definition.Name, Columns: f.definition.Columns}
 	f.must(f.definition.Seal())
-	f.mark(tablestream.StepBegin, 1)
+	f.mark(streamformat.StepBegin, 1)
 	f.start()
 
 	_, err := f.openRange(1, 0).EndRange(t.Context(), load.RangeEnd{IsRepeated: true})
@@ -423,7 +425,7 @@ func newFixtureWithAWiderKey(t *testing.T) *fixture {
 	f.update(1, "a")
 	f.definition.Columns[0].Schema.Schema = connectapi.Int64Schema
 	f.must(f.definition.Seal())
-	f.send(tablestream.Header{Kind: tablestream.Describe}, nil)
+	f.send(streamformat.Header{Kind: streamformat.Describe}, nil)
 	return f
 }
 
@@ -455,9 +457,9 @@ func TestAnEventSaysThatItLacksTheOldRowThatWasAskedFor(t *testing.T) {
 	f := newFixture(t)
 	f.cfg.Spec.HasOldValues = true
 	f.update(1, "a")
-	c := &tablestream.Change{Op: tablestream.Update, Position: tablestream.Position{f.position + 1}, Row: rowOf(1, "b")}
-	detail := &tablestream.Detail{Position: c.Position, Op: c.Op, Before: rowOf(1, "a")}
-	f.send(tablestream.Header{Kind: tablestream.Changes, Details: tablestream.Details{}.Append(detail)}, tablestream.AppendChange(nil, c))
+	c := &streamformat.Change{Op: streamformat.Update, Position: streamformat.Position{f.position + 1}, Row: rowOf(1, "b")}
+	detail := &streamformat.Detail{Position: c.Position, Op: c.Op, Before: rowOf(1, "a")}
+	f.send(streamformat.Header{Kind: streamformat.Changes, Details: streamformat.Details{}.Append(detail)}, streamformat.AppendChange(nil, c))
 
 	f.start()
 
@@ -477,9 +479,9 @@ func TestATargetThatFindsEarlierEventsReportsAGap(t *testing.T) {
 				f.must(f.client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Timestamp: time.Now().Add(-time.Minute)}).FirstErr())
 			}
 
-			mark := &tablestream.RangeMark{Step: tablestream.StepBegin}
-			f.send(tablestream.Header{
-				Kind: tablestream.Describe, Generation: 1, Targets: []string{"bus"}, Ranges: mark, Millis: time.Now().UnixMilli(),
+			mark := &streamformat.RangeMark{Step: streamformat.StepBegin}
+			f.send(streamformat.Header{
+				Kind: streamformat.Describe, Generation: 1, Targets: []string{"bus"}, Ranges: mark, Millis: time.Now().UnixMilli(),
 			}, nil)
 			f.start()
 			f.must(f.write(f.openRange(1, 0), 1, "row"))

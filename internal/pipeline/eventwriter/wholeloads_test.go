@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/test/loadtest"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -29,7 +29,7 @@ func TestWholeLoadsConverge(t *testing.T) {
 		target.cfg.Spec.Prefix, target.cfg.Spec.Target, target.stop = o.Prefix, loadtest.TargetName, func() {}
 		target.Restart()
 
-		o.Details = tablestream.BasicDetails
+		o.Details = streamspec.BasicDetails
 		loadtest.Run(t, o, target)
 	})
 }

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -122,7 +122,7 @@ var (
 	})
 	relationalRows = plugin(ofSource, func(s *Part) bool { return s.Can().Changes != nil && s.Can().Changes.SendsRows != "" })
 	scatteredKeys  = plugin(ofSource, func(s *Part) bool { return s.Can().ReadsPages })
-	transactions   = setting(ofSource, tablestream.ConsistencyKey)
+	transactions   = setting(ofSource, streamspec.ConsistencyKey)
 
 	cursors = need{
 		isMet: func(p *Pipeline, _ *Part) bool { return slices.ContainsFunc(p.File.Tables, hasCursor) },
@@ -143,15 +143,15 @@ var (
 // tables would count as behind.
 var longFreshness = plugin(ofTarget, func(t *Part) bool {
 	freshness, _ := pipelinefile.ParseFreshness(t.Target.Freshness) // 0 for auto
-	return freshness <= api.MaxHealthyLag-time.Minute || t.HasSetting(tablestream.FreshnessRulesKey)
+	return freshness <= api.MaxHealthyLag-time.Minute || t.HasSetting(streamspec.FreshnessRulesKey)
 }).or("choose at most 4m, or upgrade the plugin {plugin}")
 
 func hasCursor(r api.TableRule) bool { return r.Cursor != "" }
 
 func (p *Pipeline) loadsRanges() bool {
-	chosen := strings.TrimSpace(pipelinefile.FirstSource(p.File).Config[tablestream.LoadsKey])
+	chosen := strings.TrimSpace(pipelinefile.FirstSource(p.File).Config[streamspec.LoadsKey])
 	needsBlocks := p.IsConsistent || p.File.Topics != "" || StampsSharedTables(p.File)
-	return strings.EqualFold(chosen, tablestream.InRanges) || chosen == "" && !needsBlocks
+	return strings.EqualFold(chosen, streamspec.InRanges) || chosen == "" && !needsBlocks
 }
 
 // HasSyncedAt reports whether the tables of a target get the column _synced_at. The key keep needs it for the time of a delete.
@@ -204,7 +204,7 @@ var (
 // These are needed by the keys that choose and name columns.
 var (
 	// A sink has to know the rules too, since it hides columns in waiting changes, and finds those of partition_by.
-	columnRules = []need{forward, setting(ofSource, tablestream.RulesVersionKey), newNames}
+	columnRules = []need{forward, setting(ofSource, streamspec.RulesVersionKey), newNames}
 
 	// The worker writes change events itself.
 	newNames = plugin(ofTarget, func(t *Part) bool { return !keepsReplicas(t.Target) || t.HasSetting(namestyle.Key) })
@@ -216,7 +216,7 @@ var (
 	onlyRows = need{
 		side: ofTarget,
 		isMet: func(_ *Pipeline, t *Part) bool {
-			return t.Target.Schema == "" || t.Target.Schema == tablestream.RowsSchema || isSearchIndex(t)
+			return t.Target.Schema == "" || t.Target.Schema == streamspec.RowsSchema || isSearchIndex(t)
 		},
 		ofPlugin: true,
 		cause:    "can't be used with the full schema of {part}, whose checks, indexes and views have the source's names",

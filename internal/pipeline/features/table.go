@@ -5,6 +5,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Feature is a row of the table.
@@ -123,8 +124,8 @@ var All = []*Feature{
 		Name: "sources", Page: "pipelines/several-servers.md", in: topKey("sources"),
 		needs: []need{
 			tables.or("use the key source"),
-			setting(ofSource, tablestream.ServerKey).or("use the key source"),
-			setting(ofTarget, tablestream.ServersKey),
+			setting(ofSource, streamspec.ServerKey).or("use the key source"),
+			setting(ofTarget, streamspec.ServersKey),
 		},
 	},
 	{
@@ -165,7 +166,7 @@ var All = []*Feature{
 	},
 
 	// What becomes of the rows.
-	{Name: "mask_secret", in: topKey("mask_secret"), needs: []need{setting(ofSource, tablestream.SecretCheckKey)}},
+	{Name: "mask_secret", in: topKey("mask_secret"), needs: []need{setting(ofSource, streamspec.SecretCheckKey)}},
 	{Name: "columns", Page: "pipelines/columns.md", in: ruleKey("columns"), flag: "--columns", needs: columnRules},
 	{Name: "rename", Page: "pipelines/columns.md", in: ruleKey("rename"), needs: append([]need{onlyRows}, columnRules...)},
 	{Name: "extract", Page: "pipelines/columns.md", in: ruleKey("extract"), needs: columnRules},
@@ -173,18 +174,18 @@ var All = []*Feature{
 	{
 		Name: "documents", Page: "pipelines/documents.md", in: topKey("documents"),
 		needs: []need{
-			oneServer("documents have no column _shard"), log, setting(ofSource, tablestream.DocumentsKey), relationalRows,
+			oneServer("documents have no column _shard"), log, setting(ofSource, streamspec.DocumentsKey), relationalRows,
 		},
 	},
 	{
 		Name: "documents.aggregates", in: aggregateKeys.when(func(p *Pipeline, _ *Part) bool {
-			return len(p.Sources) == 1 && p.Sources[0].HasSetting(tablestream.DocumentsKey) // else the row above refuses them
+			return len(p.Sources) == 1 && p.Sources[0].HasSetting(streamspec.DocumentsKey) // else the row above refuses them
 		}),
-		needs: []need{setting(ofSource, tablestream.DocumentsVersionKey)},
+		needs: []need{setting(ofSource, streamspec.DocumentsVersionKey)},
 	},
 	{
 		Name: "models", Page: "pipelines/embeddings.md", in: topKey("models"),
-		needs: []need{oneServer("vectors are kept for one source"), replicas, setting(ofSource, tablestream.ModelsKey)},
+		needs: []need{oneServer("vectors are kept for one source"), replicas, setting(ofSource, streamspec.ModelsKey)},
 	},
 	{
 		Name: "mapping", Page: "targets/elasticsearch.md", in: ruleKey("mapping", "index_settings"),
@@ -203,7 +204,7 @@ var All = []*Feature{
 	{
 		Name: "tables.freshness", Page: "pipelines/layouts.md", in: ruleKey("freshness"),
 		wants: []need{someTarget("a target that writes files, with a plugin that knows the key", func(t *Part) bool {
-			return t.HasSetting(tablestream.FreshnessKey) && t.HasSetting(tablestream.FreshnessRulesKey)
+			return t.HasSetting(streamspec.FreshnessKey) && t.HasSetting(streamspec.FreshnessRulesKey)
 		})},
 	},
 	{
@@ -236,19 +237,19 @@ var All = []*Feature{
 		Name: "schema: full", Page: "pipelines/full-schema.md", flag: "--schema",
 		in: targetKey("schema: full").when(func(_ *Pipeline, t *Part) bool { return !isSearchIndex(t) }),
 		needs: []need{
-			replicas, oneServer(noSingleSchema), setting(ofTarget, tablestream.SchemaKey), setting(ofSource, tablestream.SchemaKey),
+			replicas, oneServer(noSingleSchema), setting(ofTarget, streamspec.SchemaKey), setting(ofSource, streamspec.SchemaKey),
 		},
 	},
 	{
 		Name: "schema: full for search", Page: "targets/elasticsearch.md", flag: "--schema",
 		in:    targetKey("schema: full").when(func(_ *Pipeline, t *Part) bool { return isSearchIndex(t) }),
-		needs: []need{oneServer(noSingleSchema), searchIndex, setting(ofTarget, tablestream.SchemaKey)},
+		needs: []need{oneServer(noSingleSchema), searchIndex, setting(ofTarget, streamspec.SchemaKey)},
 	},
 	{
 		Name: "schema: database", Page: "pipelines/whole-databases.md", in: targetKey("schema: database"), flag: "--schema",
 		needs: []need{
 			replicas, oneServer(noSingleSchema), log, sqlDatabase,
-			setting(ofTarget, tablestream.SchemaKey), setting(ofSource, tablestream.SchemaKey),
+			setting(ofTarget, streamspec.SchemaKey), setting(ofSource, streamspec.SchemaKey),
 		},
 	},
 	{
@@ -256,7 +257,7 @@ var All = []*Feature{
 		in: targetKey("consistency: transactional"),
 		needs: []need{
 			replicas, oneServer("the servers' transactions have no common order"), log,
-			setting(ofTarget, tablestream.ConsistencyKey), transactions,
+			setting(ofTarget, streamspec.ConsistencyKey), transactions,
 		},
 	},
 	{
@@ -265,11 +266,11 @@ var All = []*Feature{
 	},
 	{
 		Name: "freshness", Page: "pipelines/layouts.md", in: targetKey("freshness"),
-		needs: []need{replicas, setting(ofTarget, tablestream.FreshnessKey), longFreshness}, wants: []need{pipeline},
+		needs: []need{replicas, setting(ofTarget, streamspec.FreshnessKey), longFreshness}, wants: []need{pipeline},
 	},
 	{
 		Name: "freshness: auto", Page: "pipelines/layouts.md", in: targetKey("freshness: auto"),
-		needs: []need{replicas, setting(ofTarget, tablestream.FreshnessKey), setting(ofTarget, tablestream.WriteBudgetKey)},
+		needs: []need{replicas, setting(ofTarget, streamspec.FreshnessKey), setting(ofTarget, streamspec.WriteBudgetKey)},
 	},
 	{Name: "resyncs", Page: "pipelines/resyncs.md", in: targetKey("resyncs"), needs: []need{replicas}, wants: []need{pipeline}},
 	{
@@ -288,11 +289,11 @@ var All = []*Feature{
 	},
 	{
 		Name: "past_values", Page: "pipelines/hidden-columns.md", in: targetKey("past_values"),
-		needs: []need{replicas, setting(ofTarget, tablestream.PastValuesKey)},
+		needs: []need{replicas, setting(ofTarget, streamspec.PastValuesKey)},
 	},
 	{
 		Name: "allow_replaced", Page: "pipelines/original-values.md", in: targetKey("allow_replaced"),
-		needs: []need{replicas, setting(ofTarget, tablestream.AllowReplacedKey)},
+		needs: []need{replicas, setting(ofTarget, streamspec.AllowReplacedKey)},
 	},
 	{Name: "ssh", Page: "sources/private-databases.md", in: targetKey("ssh"), needs: []need{replicas, setting(ofTarget, "ssh.host")}},
 	{Name: "auth", Page: "sources/private-databases.md", in: targetKey("auth: aws-iam"), needs: []need{replicas, setting(ofTarget, "auth")}},
@@ -309,12 +310,12 @@ var All = []*Feature{
 	{Name: "secret", in: targetKey("secret"), needs: []need{webhook}},
 	{
 		Name: "old_values", Page: "pipelines/change-events.md", in: targetKey("old_values"),
-		needs: []need{log, events, oneServer(eventsOfOneServer), setting(ofSource, tablestream.DetailsKey)},
+		needs: []need{log, events, oneServer(eventsOfOneServer), setting(ofSource, streamspec.DetailsKey)},
 		wants: []need{relationalRows},
 	},
 	{
 		Name: "initial_load: false", Page: "pipelines/change-events.md", in: targetKey("initial_load: false"),
-		needs: []need{events, pipeline, oneServer(eventsOfOneServer), setting(ofSource, tablestream.DetailsKey)},
+		needs: []need{events, pipeline, oneServer(eventsOfOneServer), setting(ofSource, streamspec.DetailsKey)},
 	},
 	{
 		Name: "topics: debezium", Page: "reference/pipeline-file.md", in: topKey("topics"),
@@ -333,7 +334,7 @@ var All = []*Feature{
 	{
 		Name: "way_back", Page: "pipelines/way-back.md", in: topKey("way_back"),
 		needs: []need{
-			oneServer("there is no cutover"), log, transactions, setting(ofSource, tablestream.OnRequestKey), sqlMirror,
+			oneServer("there is no cutover"), log, transactions, setting(ofSource, streamspec.OnRequestKey), sqlMirror,
 		},
 	},
 }

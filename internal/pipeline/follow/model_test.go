@@ -8,6 +8,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 const target = "tested"
@@ -16,16 +17,16 @@ const target = "tested"
 type source struct {
 	random     *rand.Rand
 	definition *tablestream.Definition
-	stream     []*tablestream.Record                   // nil stands for a record that the broker has lost
-	loaded     map[*tablestream.Record]map[uint64]bool // the rows of blocks and ranges
+	stream     []*streamformat.Record                   // nil stands for a record that the broker has lost
+	loaded     map[*streamformat.Record]map[uint64]bool // the rows of blocks and ranges
 	rows       map[uint64]bool
 	position   uint64
 	generation int64
 }
 
-func (s *source) send(h tablestream.Header) *tablestream.Record {
-	h.Position = tablestream.Position{0, s.position}
-	r := &tablestream.Record{Header: h, Definition: s.definition}
+func (s *source) send(h streamformat.Header) *streamformat.Record {
+	h.Position = streamformat.Position{0, s.position}
+	r := &streamformat.Record{Header: h, Definition: s.definition}
 	s.stream = append(s.stream, r)
 	return r
 }
@@ -35,8 +36,8 @@ func (s *source) change() {
 	for range s.random.IntN(3) {
 		s.position++
 		s.rows[s.position] = true
-		r := s.send(tablestream.Header{Kind: tablestream.Changes})
-		r.Data = tablestream.AppendChange(nil, &tablestream.Change{Op: tablestream.Insert, Position: r.Position, Row: []byte{0}})
+		r := s.send(streamformat.Header{Kind: streamformat.Changes})
+		r.Data = streamformat.AppendChange(nil, &streamformat.Change{Op: streamformat.Insert, Position: r.Position, Row: []byte{0}})
 		if s.random.IntN(4) == 0 {
 			s.stream = append(s.stream, r)
 		}
@@ -44,60 +45,60 @@ func (s *source) change() {
 }
 
 // load sends a load among changes, and returns the header of its last record without sending that.
-func (s *source) load(of string) tablestream.Header {
+func (s *source) load(of string) streamformat.Header {
 	s.generation++
-	header := func(kind tablestream.Kind, mark *tablestream.RangeMark) tablestream.Header {
-		return tablestream.Header{Kind: kind, Generation: s.generation, Targets: []string{of}, Ranges: mark}
+	header := func(kind streamformat.Kind, mark *streamformat.RangeMark) streamformat.Header {
+		return streamformat.Header{Kind: kind, Generation: s.generation, Targets: []string{of}, Ranges: mark}
 	}
-	mark := func(step tablestream.Step, round int) tablestream.Header {
-		return header(tablestream.Describe, &tablestream.RangeMark{Step: step, Round: round})
+	mark := func(step streamformat.Step, round int) streamformat.Header {
+		return header(streamformat.Describe, &streamformat.RangeMark{Step: step, Round: round})
 	}
 	defer s.change()
 
 	if s.random.IntN(3) == 0 {
-		s.send(header(tablestream.LoadBegin, nil))
-		s.loaded[s.send(header(tablestream.Block, nil))] = maps.Clone(s.rows)
-		return header(tablestream.LoadEnd, nil)
+		s.send(header(streamformat.LoadBegin, nil))
+		s.loaded[s.send(header(streamformat.Block, nil))] = maps.Clone(s.rows)
+		return header(streamformat.LoadEnd, nil)
 	}
 
-	s.send(mark(tablestream.StepBegin, 0))
+	s.send(mark(streamformat.StepBegin, 0))
 	rows := maps.Clone(s.rows)
 	for round := range s.random.IntN(3) {
 		s.change()
-		s.send(mark(tablestream.StepReplay, round))
-		s.send(mark(tablestream.StepReplay, round)) // as after a restart
+		s.send(mark(streamformat.StepReplay, round))
+		s.send(mark(streamformat.StepReplay, round)) // as after a restart
 	}
-	s.loaded[s.send(mark(tablestream.StepRanges, 0))] = rows
-	return mark(tablestream.StepEnd, 0)
+	s.loaded[s.send(mark(streamformat.StepRanges, 0))] = rows
+	return mark(streamformat.StepEnd, 0)
 }
 
 // compare loses some changes, and sends a comparison among further ones. It returns the header of its last record without sending that.
-func (s *source) compare(of string) tablestream.Header {
+func (s *source) compare(of string) streamformat.Header {
 	if s.generation++; of == target {
 		s.position += 2
 		s.rows[s.position-1] = true
-		s.send(tablestream.Header{Kind: tablestream.Invalid})
+		s.send(streamformat.Header{Kind: streamformat.Invalid})
 	}
-	mark := func(step tablestream.Step) tablestream.Header {
-		return tablestream.Header{
-			Kind: tablestream.Describe, Generation: s.generation, Targets: []string{of}, Ranges: &tablestream.RangeMark{Step: step},
+	mark := func(step streamformat.Step) streamformat.Header {
+		return streamformat.Header{
+			Kind: streamformat.Describe, Generation: s.generation, Targets: []string{of}, Ranges: &streamformat.RangeMark{Step: step},
 		}
 	}
 
 	s.change() // the table skips these too
-	s.send(mark(tablestream.StepCompare))
+	s.send(mark(streamformat.StepCompare))
 	rows := maps.Clone(s.rows)
 	s.change()
-	s.send(mark(tablestream.StepCheck))
+	s.send(mark(streamformat.StepCheck))
 
 	s.position++
-	repair := s.send(tablestream.Header{Kind: tablestream.Changes, Generation: s.generation})
-	repair.Data = tablestream.AppendChange(nil, &tablestream.Change{Op: tablestream.Update, Position: repair.Position, Row: []byte{0}})
+	repair := s.send(streamformat.Header{Kind: streamformat.Changes, Generation: s.generation})
+	repair.Data = streamformat.AppendChange(nil, &streamformat.Change{Op: streamformat.Update, Position: repair.Position, Row: []byte{0}})
 	if s.loaded[repair] = rows; of != target {
 		s.loaded[repair] = map[uint64]bool{0: true} // no table may get it
 	}
 	s.change()
-	return mark(tablestream.StepCompared)
+	return mark(streamformat.StepCompared)
 }
 
 // step sends some records, and reports whether a table that was complete may need a load after them.
@@ -111,7 +112,7 @@ func (s *source) step() (mayNeedLoad bool) {
 	case 2:
 		s.position++
 		clear(s.rows)
-		s.send(tablestream.Header{Kind: tablestream.Truncate})
+		s.send(streamformat.Header{Kind: streamformat.Truncate})
 	case 3:
 		s.load(target)
 		return true
@@ -122,7 +123,7 @@ func (s *source) step() (mayNeedLoad bool) {
 	case 5:
 		s.position++
 		clear(s.rows)
-		s.send(tablestream.Header{Kind: []tablestream.Kind{tablestream.Invalid, tablestream.Drop, "later"}[s.random.IntN(3)]})
+		s.send(streamformat.Header{Kind: []streamformat.Kind{streamformat.Invalid, streamformat.Drop, "later"}[s.random.IntN(3)]})
 		return true
 	case 6:
 		s.send(s.compare("other"))
@@ -178,12 +179,12 @@ func TestATableStreamsOnlyWithAllRowsAndAsksForNoNeedlessLoad(t *testing.T) {
 
 	for seed := range uint64(100) {
 		s := &source{random: rand.New(rand.NewPCG(seed, 0)), definition: d, rows: map[uint64]bool{}}
-		s.loaded = map[*tablestream.Record]map[uint64]bool{}
+		s.loaded = map[*streamformat.Record]map[uint64]bool{}
 		c := &consumer{state: follow.State{Target: target}, rows: map[uint64]bool{}}
 
 		for barrier := int64(1); barrier < 50; barrier++ {
 			mayNeedLoad := s.step()
-			s.send(tablestream.Header{Kind: tablestream.Describe, IsSettled: true, Barrier: barrier})
+			s.send(streamformat.Header{Kind: streamformat.Describe, IsSettled: true, Barrier: barrier})
 			if c.catchUp(t, s); mayNeedLoad && c.state.Phase == follow.AwaitingLoad {
 				s.send(s.load(target))
 				c.catchUp(t, s)

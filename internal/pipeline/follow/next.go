@@ -3,7 +3,7 @@ package follow
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Kind is what an [Action] asks of a consumer.
@@ -40,10 +40,10 @@ const (
 // Action is one thing that a consumer does for a record.
 type Action struct {
 	Kind     Kind
-	Cause    string               // why the table needs a load afterwards, if it does; users see the text
-	Position tablestream.Position // the table's position after the action
+	Cause    string                // why the table needs a load afterwards, if it does; users see the text
+	Position streamformat.Position // the table's position after the action
 
-	LastChange *tablestream.Change // only for Apply: the last change in the record, or nil if the record is damaged
+	LastChange *streamformat.Change // only for Apply: the last change in the record, or nil if the record is damaged
 }
 
 // CauseOfJump is the Cause of a [Jump].
@@ -51,7 +51,7 @@ const CauseOfJump = "the target lacks changes that are no longer kept, as after 
 
 // Next returns the actions for the record at an offset, and the state after them. A record that the consumer has had already
 // has no actions.
-func (s State) Next(offset int64, r *tablestream.Record) (State, []Action) {
+func (s State) Next(offset int64, r *streamformat.Record) (State, []Action) {
 	m := move{State: s}
 	switch {
 	case offset < s.Offset:
@@ -87,41 +87,41 @@ func (s State) Next(offset int64, r *tablestream.Record) (State, []Action) {
 }
 
 // endsRound reports whether a record is the mark after which no more ranges of the present round come.
-func (s State) endsRound(r *tablestream.Record) bool {
+func (s State) endsRound(r *streamformat.Record) bool {
 	if !s.isOwnMark(r) {
 		return false
 	}
-	return r.Ranges.Step == tablestream.StepEnd || r.Ranges.Step == tablestream.StepReplay && r.Ranges.Round == s.Round.Number
+	return r.Ranges.Step == streamformat.StepEnd || r.Ranges.Step == streamformat.StepReplay && r.Ranges.Round == s.Round.Number
 }
 
 // isOwnMark reports whether a record is a step of the consumer's present load in ranges.
-func (s State) isOwnMark(r *tablestream.Record) bool {
+func (s State) isOwnMark(r *streamformat.Record) bool {
 	hasRanges := s.Phase == Copying || s.Phase == Replaying
 	return hasRanges && r.Ranges != nil && r.Generation == s.Generation && slices.Contains(r.Targets, s.Target)
 }
 
 // awaitsLoadIn reports whether a record says that the source has a load in ranges for the consumer, queued or under way. The
 // barrier of such a record does not count, since the table lacks rows until that load has ended.
-func (s State) awaitsLoadIn(r *tablestream.Record) bool {
-	return tablestream.NamesTarget(r.LoadsFor, s.Target)
+func (s State) awaitsLoadIn(r *streamformat.Record) bool {
+	return streamformat.NamesTarget(r.LoadsFor, s.Target)
 }
 
 // BeginsLoadFor reports whether a record begins a load that is addressed to a target.
-func BeginsLoadFor(target string, r *tablestream.Record) bool {
+func BeginsLoadFor(target string, r *streamformat.Record) bool {
 	if r.Ranges != nil {
 		return r.Ranges.Step.IsBegin() && slices.Contains(r.Targets, target)
 	}
-	return r.Kind == tablestream.LoadBegin && (len(r.Targets) == 0 || slices.Contains(r.Targets, target))
+	return r.Kind == streamformat.LoadBegin && (len(r.Targets) == 0 || slices.Contains(r.Targets, target))
 }
 
 // isOfOtherLoad reports whether a record has changes that a source sends again, for a load that the consumer does not take.
-func (s State) isOfOtherLoad(r *tablestream.Record) bool {
+func (s State) isOfOtherLoad(r *streamformat.Record) bool {
 	takesThem := r.Generation == s.Generation && (s.Phase == InBlocks || s.IsComparing)
-	return r.Kind == tablestream.Changes && r.Generation != 0 && !takesThem
+	return r.Kind == streamformat.Changes && r.Generation != 0 && !takesThem
 }
 
-func isOfLoad(r *tablestream.Record) bool {
-	return r.Ranges != nil || r.Kind == tablestream.LoadBegin || r.Kind == tablestream.Block || r.Kind == tablestream.LoadEnd
+func isOfLoad(r *streamformat.Record) bool {
+	return r.Ranges != nil || r.Kind == streamformat.LoadBegin || r.Kind == streamformat.Block || r.Kind == streamformat.LoadEnd
 }
 
 // move is the result of Next while it is being made.
@@ -136,49 +136,49 @@ func (m *move) add(kind Kind, after State, cause string) {
 
 // takeLoadRecord takes a record of any load. All targets read the same stream, so a consumer also meets the loads of other targets,
 // and the rest of a load that it has given up.
-func (m *move) takeLoadRecord(offset int64, r *tablestream.Record) {
+func (m *move) takeLoadRecord(offset int64, r *streamformat.Record) {
 	// A source has only one load in blocks for a table, and that load replaces any other, whichever targets it names. So a
 	// consumer that has a load or needs one takes the new load, or it would wait for rows that never come.
-	replacesOwn := r.Kind == tablestream.LoadBegin && (m.Phase != Streaming || m.IsDropped)
+	replacesOwn := r.Kind == streamformat.LoadBegin && (m.Phase != Streaming || m.IsDropped)
 
 	switch {
 	case r.Generation != m.Generation:
 		if replacesOwn || BeginsLoadFor(m.Target, r) {
 			m.add(BeginLoad, m.BeginLoad(offset, r), "")
-		} else if r.Ranges != nil && r.Ranges.Step == tablestream.StepCompare && slices.Contains(r.Targets, m.Target) {
+		} else if r.Ranges != nil && r.Ranges.Step == streamformat.StepCompare && slices.Contains(r.Targets, m.Target) {
 			m.add(BeginComparison, m.BeginComparison(r), r.Reason)
 		}
-	case m.IsComparing && r.Ranges != nil && r.Ranges.Step == tablestream.StepCompared:
+	case m.IsComparing && r.Ranges != nil && r.Ranges.Step == streamformat.StepCompared:
 		m.add(EndComparison, m.EndLoad(), "")
 	case m.IsComparing && r.Ranges != nil:
 		// This mark is a barrier of the comparison, after which the worker reads the table. The table must have the source's
 		// columns by then, or its rows could not be compared.
 		m.add(Describe, m.State, "")
-	case r.Kind == tablestream.Block && m.Phase >= InBlocks:
+	case r.Kind == streamformat.Block && m.Phase >= InBlocks:
 		m.add(AddBlock, m.State, "")
-	case r.Kind == tablestream.LoadEnd && m.Phase >= InBlocks:
+	case r.Kind == streamformat.LoadEnd && m.Phase >= InBlocks:
 		m.add(EndLoad, m.EndLoad(), "")
 	case m.isOwnMark(r):
 		m.takeMark(offset, r.Ranges)
 	}
 }
 
-func (m *move) takeMark(offset int64, mark *tablestream.RangeMark) {
+func (m *move) takeMark(offset int64, mark *streamformat.RangeMark) {
 	switch endsReplay := m.Phase == Replaying && offset >= m.Round.End; {
-	case endsReplay && mark.Step == tablestream.StepEnd:
+	case endsReplay && mark.Step == streamformat.StepEnd:
 		m.add(EndLoad, m.EndLoad(), "")
 	case endsReplay:
 		m.add(BeginRound, m.BeginRound(offset), "")
 	case m.Phase != Copying:
-	case mark.Step == tablestream.StepRanges:
+	case mark.Step == streamformat.StepRanges:
 		m.add(NoteRanges, m.State, "")
-	case mark.Step == tablestream.StepResume:
+	case mark.Step == streamformat.StepResume:
 		m.add(NoteResume, m.State, "")
 	}
 }
 
 // takeSourceRecord takes a record about the source's table, unless a restarted source has repeated it.
-func (m *move) takeSourceRecord(r *tablestream.Record) {
+func (m *move) takeSourceRecord(r *streamformat.Record) {
 	last := r.Position
 	change, damage := r.LastChange()
 	if change != nil {
@@ -188,11 +188,11 @@ func (m *move) takeSourceRecord(r *tablestream.Record) {
 	after.Position = last
 
 	switch r.Kind {
-	case tablestream.Describe:
+	case streamformat.Describe:
 		if order >= 0 {
 			m.takeDescription(r)
 		}
-	case tablestream.Changes:
+	case streamformat.Changes:
 		// The positions in a damaged record are unknown, so the record can't be skipped as a repeat. The consumer meets the
 		// same error when it applies the record, and handles the error there.
 		if damage != nil {
@@ -201,11 +201,11 @@ func (m *move) takeSourceRecord(r *tablestream.Record) {
 			m.add(Apply, after.undrop(), "")
 			m.actions[len(m.actions)-1].LastChange = change
 		}
-	case tablestream.Truncate:
+	case streamformat.Truncate:
 		if order > 0 {
 			m.add(Truncate, after.undrop(), "")
 		}
-	case tablestream.Drop:
+	case streamformat.Drop:
 		if after.IsDropped = true; after.Phase == Copying {
 			after = after.AbandonLoad()
 		}
@@ -216,7 +216,7 @@ func (m *move) takeSourceRecord(r *tablestream.Record) {
 		if order > 0 || order == 0 && (r.Barrier != 0 || !m.IsDropped) {
 			m.add(Drop, after, "the table was dropped or renamed during its load")
 		}
-	case tablestream.Invalid:
+	case streamformat.Invalid:
 		switch {
 		case r.Scope != nil && (r.IsRewrite || !m.MindsGaps):
 			// The consumer tells a repeat by the record's epochs, and not by its position, so the order does not matter here.
@@ -231,7 +231,7 @@ func (m *move) takeSourceRecord(r *tablestream.Record) {
 	}
 }
 
-func (m *move) takeDescription(r *tablestream.Record) {
+func (m *move) takeDescription(r *streamformat.Record) {
 	needsSource := m.Phase >= Copying && m.Phase != AwaitingSwap || m.IsComparing
 	if needsSource && r.IsSettled && !m.awaitsLoadIn(r) {
 		m.add(AbandonLoad, m.AbandonLoad(), "the source was restarted, and has not resumed the load")

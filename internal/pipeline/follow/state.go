@@ -1,6 +1,6 @@
 package follow
 
-import "github.com/penstockio/penstock/connect-api/tablestream"
+import "github.com/penstockio/penstock/internal/pipeline/streamformat"
 
 // Phase is where a table stands in its loads.
 type Phase uint8
@@ -20,9 +20,9 @@ type State struct {
 	Target    string // the name by which loads are addressed to the consumer
 	MindsGaps bool   // the consumer needs each change, as a history does, and not only the rows that result
 
-	Offset    int64                // of the next record
-	Position  tablestream.Position // in the source, of the last change
-	Barrier   int64                // the last barrier that the consumer has passed
+	Offset    int64                 // of the next record
+	Position  streamformat.Position // in the source, of the last change
+	Barrier   int64                 // the last barrier that the consumer has passed
 	IsDropped bool
 
 	Phase      Phase
@@ -37,13 +37,13 @@ type State struct {
 // Round is the part of a load in ranges between two replays.
 type Round struct {
 	Number int
-	Start  int64                // the offset of its first record
-	From   tablestream.Position // the position before that record
-	End    int64                // the offset at which its replay ends; 0 before the replay
+	Start  int64                 // the offset of its first record
+	From   streamformat.Position // the position before that record
+	End    int64                 // the offset at which its replay ends; 0 before the replay
 }
 
 // BeginLoad begins the load of the record at an offset, in the place of any other.
-func (s State) BeginLoad(offset int64, r *tablestream.Record) State {
+func (s State) BeginLoad(offset int64, r *streamformat.Record) State {
 	s.Phase, s.Round, s.IsComparing = InBlocks, Round{}, false
 	s.Generation, s.Position, s.IsDropped = r.Generation, r.Position, false
 	if r.Ranges != nil {
@@ -65,7 +65,7 @@ func (s State) BeginRound(offset int64) State {
 }
 
 // BeginComparison begins the comparison of a record, in the place of any load.
-func (s State) BeginComparison(r *tablestream.Record) State {
+func (s State) BeginComparison(r *streamformat.Record) State {
 	s.Phase, s.Round, s.IsComparing = Streaming, Round{}, true
 	s.Generation, s.Position, s.IsDropped = r.Generation, r.Position, false
 	return s

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // WriterClient calls the [Writer] in a session with a sink's plugin, with the messages that a copier sends. It lets the tests of
@@ -40,7 +40,7 @@ func (c WriterClient) EndRange(ctx context.Context, end RangeEnd) (wantsMore boo
 }
 
 // Commit calls [Writer.Commit].
-func (c WriterClient) Commit(ctx context.Context) (tablestream.Receipt, error) {
+func (c WriterClient) Commit(ctx context.Context) (streamformat.Receipt, error) {
 	result, err := c.send(ctx, encode(nil, opCommit, struct{}{}))
 	return result.Receipt, err
 }

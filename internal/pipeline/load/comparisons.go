@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // To the scheduler, a comparison is a load into one target that has no ranges. It begins as soon as it is asked for, so that the
@@ -136,7 +136,7 @@ func (cs *Comparisons) begin(queued *load, target string, stream Stream) {
 	l.Request = Request{Targets: []string{target}, Reason: queued.Reason, Compares: ComparesAny}
 	cs.add(l)
 
-	h := l.comparisonMark(tablestream.StepCompare)
+	h := l.comparisonMark(streamformat.StepCompare)
 	h.Reason, h.ExpectedRows = l.Reason, l.expectedRows
 	stream.Send(l.Topic, h, nil)
 	cs.journal.hasMarks = true
@@ -154,9 +154,9 @@ func (cs *Comparisons) forget(l *load) {
 	}
 }
 
-func (l *load) comparisonMark(step tablestream.Step) tablestream.Header {
-	mark := &tablestream.RangeMark{Step: step}
-	return tablestream.Header{Kind: tablestream.Describe, Generation: l.Comparison.Generation, Targets: l.Targets, Ranges: mark}
+func (l *load) comparisonMark(step streamformat.Step) streamformat.Header {
+	mark := &streamformat.RangeMark{Step: step}
+	return streamformat.Header{Kind: streamformat.Describe, Generation: l.Comparison.Generation, Targets: l.Targets, Ranges: mark}
 }
 
 // review follows edits of the pipeline's targets, and loads the tables that no worker compares.
@@ -176,12 +176,12 @@ func (cs *Comparisons) review(now time.Time) {
 	}
 }
 
-// AdoptionReason is shown in the place of [tablestream.FirstLoadReason] for a table that its target has already.
+// AdoptionReason is shown in the place of [streamformat.FirstLoadReason] for a table that its target has already.
 const AdoptionReason = "the table was adopted"
 
 func (cs *Comparisons) loadInstead(l *load, why string) {
 	reason := l.Reason
-	if reason == tablestream.FirstLoadReason { // a new table is only compared if its target has adopted it
+	if reason == streamformat.FirstLoadReason { // a new table is only compared if its target has adopted it
 		reason = AdoptionReason
 	}
 
@@ -244,16 +244,16 @@ func (cs *Comparisons) Has(topic string, generation int64) bool {
 
 // CheckMark returns the mark for a barrier of a table's comparison, or false if that has ended. Other targets that have a load
 // ignore the barrier.
-func (cs *Comparisons) CheckMark(topic string, generation int64) (tablestream.Header, bool) {
+func (cs *Comparisons) CheckMark(topic string, generation int64) (streamformat.Header, bool) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 
 	l := cs.byGeneration[generation]
 	if l == nil || l.Topic != topic {
-		return tablestream.Header{}, false
+		return streamformat.Header{}, false
 	}
 
-	h := l.comparisonMark(tablestream.StepCheck)
+	h := l.comparisonMark(streamformat.StepCheck)
 	others := table{loads: slices.DeleteFunc(slices.Clone(l.table.loads), func(other *load) bool { return other == l })}
 	h.LoadsFor = others.loadsFor()
 	return h, true
@@ -290,7 +290,7 @@ func (cs *Comparisons) End(o comparisons.Outcome, stream Stream) {
 	case l == nil:
 	case o.Result == comparisons.Equal:
 		stream.NoteLoaded(l.Topic, l.Targets)
-		stream.Send(l.Topic, l.comparisonMark(tablestream.StepCompared), nil)
+		stream.Send(l.Topic, l.comparisonMark(streamformat.StepCompared), nil)
 		cs.log.Info("a table is compared", "table", l.table.name.String(), "target", l.Targets[0], "rows", l.Comparison.Rows,
 			"repaired", l.Comparison.Repaired, "reason", l.Reason)
 		cs.loads.end(l)

@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // comparingTask is a source's task that only notes its marks.
@@ -45,7 +46,7 @@ func (k *comparingTask) NoteLoaded(_ string, targets []string) {
 	k.loaded = append(k.loaded, targets...)
 }
 
-func (k *comparingTask) Send(topic string, h tablestream.Header, _ *Place) {
+func (k *comparingTask) Send(topic string, h streamformat.Header, _ *Place) {
 	k.marks = append(k.marks, fmt.Sprintf("%s %s %s", topic, h.Ranges.Step, strings.Join(h.Targets, "+")))
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -48,7 +48,7 @@ type job struct {
 	failure *Failure
 
 	// A job of a group has these. Its Targets are then those that have not stored it.
-	receipts   map[string]tablestream.Receipt
+	receipts   map[string]streamformat.Receipt
 	hasWritten bool
 }
 

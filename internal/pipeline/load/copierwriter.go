@@ -9,7 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -183,7 +183,7 @@ func (w *copierWriter) commit(ctx context.Context) {
 		return
 	}
 
-	w.outcome.Receipts = map[string]tablestream.Receipt{}
+	w.outcome.Receipts = map[string]streamformat.Receipt{}
 	maps.Copy(w.outcome.Receipts, first.receipts)
 	for i, target := range first.Targets {
 		results[i].Receipt.Replaced = append(results[i].Receipt.Replaced, w.conditions...)

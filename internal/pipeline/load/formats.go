@@ -18,7 +18,7 @@ type Format string
 // The formats, from the slowest to the fastest.
 const (
 	InRows    Format = "rows"    // encoded structs
-	InColumns Format = "columns" // the message of a columns.Batch
+	InColumns Format = "columns" // see package columnmessage
 	InNative  Format = "native"  // see tablestream.NativeFormat
 )
 

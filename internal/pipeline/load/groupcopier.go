@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -123,7 +123,7 @@ func (g *groupCopier) readWhole(j *job, clearances *sync.WaitGroup) *groupedJob 
 	}
 
 	grouped := &groupedJob{job: j, whole: WholeRange{Table: j.Table, Number: j.Read.Range.Number}}
-	grouped.undecided, j.receipts = slices.Clone(j.Targets), map[string]tablestream.Receipt{}
+	grouped.undecided, j.receipts = slices.Clone(j.Targets), map[string]streamformat.Receipt{}
 	j.pieces = make(chan heldPiece, len(pieces))
 	defer close(j.pieces)
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // The load of a tiny table consists of round trips. So when many such loads begin together, one copier takes them as a group. Its
@@ -40,8 +40,8 @@ type WholeRange struct {
 
 // GroupResult is what a writer has done with a [WholeRange].
 type GroupResult struct {
-	Receipt  *tablestream.Receipt `json:"receipt,omitempty"` // nil unless the range is stored
-	IsBehind bool                 `json:"behind,omitempty"`  // see TargetBehind
+	Receipt  *streamformat.Receipt `json:"receipt,omitempty"` // nil unless the range is stored
+	IsBehind bool                  `json:"behind,omitempty"`  // see TargetBehind
 }
 
 // formGroup reserves the tiny ones among some loads that have just begun, if there are enough of them.

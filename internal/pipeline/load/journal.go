@@ -22,7 +22,7 @@ type Request struct {
 
 	Scope *tablestream.Scope `json:"scope,omitempty"` // nil: all rows
 
-	IsOptional bool `json:"optional,omitempty"` // see tablestream.Header
+	IsOptional bool `json:"optional,omitempty"` // see streamformat.Header
 
 	// Compares says which targets may get a comparison instead, apart from those in Loaded.
 	Compares Comparability `json:"compares,omitempty"`

@@ -12,9 +12,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load/loadmagic"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
-// magic begins each message. The messages share their sessions with those of package tablescan, which are JSON.
+// magic begins each message. The messages share their sessions with the other requests of package calls.
 const magic = loadmagic.Prefix
 
 // op is what a message asks for or carries.
@@ -66,7 +67,7 @@ type message struct {
 type Rows struct {
 	Data         []byte `json:"data"`
 	Format       Format `json:"-"`                   // empty: InRows
-	HasOriginals bool   `json:"originals,omitempty"` // of encoded rows, as in a block; see [tablestream.Header]
+	HasOriginals bool   `json:"originals,omitempty"` // of encoded rows, as in a block; see [streamformat.Header]
 	Count        int    `json:"-"`                   // of native rows
 }
 
@@ -246,9 +247,9 @@ type renewal struct {
 
 // outcome returns some leases of one load. Their ranges are written unless it has a failure.
 type outcome struct {
-	Reports  map[int64]Report               `json:"reports"` // by lease
-	Receipts map[string]tablestream.Receipt `json:"receipts,omitempty"`
-	Seconds  map[string]float64             `json:"seconds,omitempty"` // that each target has taken
+	Reports  map[int64]Report                `json:"reports"` // by lease
+	Receipts map[string]streamformat.Receipt `json:"receipts,omitempty"`
+	Seconds  map[string]float64              `json:"seconds,omitempty"` // that each target has taken
 
 	Failure    *Failure `json:"failure,omitempty"`
 	HasWritten bool     `json:"has_written,omitempty"` // a target has got rows before the failure

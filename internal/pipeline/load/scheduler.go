@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 const (
@@ -48,7 +49,7 @@ type Stream interface {
 	HasPassed(p Place) (bool, error)
 
 	// Send adds a mark to the topic of a table, at the stream's position. snapshot is nil unless the table has no key.
-	Send(topic string, h tablestream.Header, snapshot *Place)
+	Send(topic string, h streamformat.Header, snapshot *Place)
 
 	// NoteLoaded says that some targets have all ranges of a table.
 	NoteLoaded(topic string, targets []string)
@@ -187,7 +188,7 @@ func (s *Scheduler) describeAgain(stream Stream) error {
 		l.useDescription(d)
 		if l.isRestored {
 			l.isRestored, l.task = false, newID()
-			s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepResume, Task: l.task})
+			s.send(l, stream, streamformat.RangeMark{Step: streamformat.StepResume, Task: l.task})
 		}
 		s.mu.wake()
 	}
@@ -283,11 +284,11 @@ func (s *Scheduler) begin(l *load, now time.Time, stream Stream) error {
 		l.useSingleRange()
 	}
 
-	step := tablestream.StepBegin
+	step := streamformat.StepBegin
 	if l.Scope != nil {
-		step = tablestream.StepBeginScope
+		step = streamformat.StepBeginScope
 	}
-	s.send(l, stream, tablestream.RangeMark{Step: step})
+	s.send(l, stream, streamformat.RangeMark{Step: step})
 	return nil
 }
 
@@ -306,8 +307,8 @@ func (t *table) matches(patterns []string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool { return tablestream.Matches(pattern, t.name) })
 }
 
-func (s *Scheduler) send(l *load, stream Stream, mark tablestream.RangeMark) {
-	h := tablestream.Header{Kind: tablestream.Describe, Generation: l.Generation, Targets: l.Targets, Ranges: &mark}
+func (s *Scheduler) send(l *load, stream Stream, mark streamformat.RangeMark) {
+	h := streamformat.Header{Kind: streamformat.Describe, Generation: l.Generation, Targets: l.Targets, Ranges: &mark}
 	if mark.Step.IsBegin() {
 		h.Reason, h.Scope, h.IsOptional = l.Reason, l.Scope, l.IsOptional
 		h.ExpectedRows, h.ExpectedBytes = l.expectedRows, l.expectedBytes
@@ -345,7 +346,7 @@ func (s *Scheduler) review(l *load, now time.Time, stream Stream) {
 	s.detachAbsent(l, now)
 
 	if s.workers.settings.isRoundOver(l, now) && l.leases == 0 && l.table.revoked == 0 {
-		s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepReplay, Round: l.Round})
+		s.send(l, stream, streamformat.RangeMark{Step: streamformat.StepReplay, Round: l.Round})
 		l.id, l.Round, l.ChangeBytes, l.RoundMillis = newID(), l.Round+1, 0, now.UnixMilli()
 		l.hasProgressed = false
 
@@ -400,7 +401,7 @@ func (s *Scheduler) takeReturned(now time.Time, stream Stream) error {
 
 // publish tells the sinks that some ranges are written, and ends the load after the last one.
 func (s *Scheduler) publish(l *load, leases []*lease, o outcome, stream Stream) {
-	mark := tablestream.RangeMark{Step: tablestream.StepRanges, Receipts: o.Receipts}
+	mark := streamformat.RangeMark{Step: streamformat.StepRanges, Receipts: o.Receipts}
 	for _, le := range leases {
 		report := o.Reports[le.id]
 		mark.Ranges, l.Rows = append(mark.Ranges, le.open.Number), l.Rows+report.Rows
@@ -430,7 +431,7 @@ func (s *Scheduler) publish(l *load, leases []*lease, o outcome, stream Stream) 
 		return
 	}
 	stream.NoteLoaded(l.Topic, l.Targets)
-	s.send(l, stream, tablestream.RangeMark{Step: tablestream.StepEnd, Count: l.SplitRanges})
+	s.send(l, stream, streamformat.RangeMark{Step: streamformat.StepEnd, Count: l.SplitRanges})
 	s.log.Info("a table is loaded", "table", l.table.name.String(), "rows", l.Rows, "ranges", l.SplitRanges, "reason", l.Reason)
 	s.Loads.end(l)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // ErrNoScope is an error of [Stream.Describe], after which all rows are loaded.
@@ -25,7 +26,7 @@ func (l *load) widen(cause string) {
 // For the same reason the queue of such loads is not stored.
 func (ls *Loads) queueScope(t *table, r Request) {
 	r.Targets = slices.DeleteFunc(slices.Clone(r.Targets), func(name string) bool {
-		return tablestream.NamesTarget(t.loadsFor(), name)
+		return streamformat.NamesTarget(t.loadsFor(), name)
 	})
 	if len(r.Targets) == 0 {
 		ls.forgetIfIdle(t)

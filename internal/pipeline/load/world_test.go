@@ -18,6 +18,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -66,7 +67,7 @@ type entry struct {
 type record struct {
 	table      string
 	position   int // the number of entries up to it
-	mark       *tablestream.Header
+	mark       *streamformat.Header
 	definition int
 	snapshot   *Place
 }
@@ -248,7 +249,7 @@ func (w *world) share(ctx context.Context, table string) (Snapshot, error) {
 
 func (k *task) HasPassed(p Place) (bool, error) { return uint64(k.position) >= p.Offset, nil }
 
-func (k *task) Send(topic string, h tablestream.Header, snapshot *Place) {
+func (k *task) Send(topic string, h streamformat.Header, snapshot *Place) {
 	k.unsent = append(k.unsent, record{topic, k.position, &h, k.definitionOf(topic), snapshot})
 }
 
@@ -450,27 +451,27 @@ func (w *world) take(g *target, r record) {
 	}
 
 	switch mark := h.Ranges; {
-	case mark.Step == tablestream.StepBegin:
+	case mark.Step == streamformat.StepBegin:
 		t.generation, t.definition, t.staged, t.round, t.start = h.Generation, r.definition, map[int]int{}, 0, r.position
 		t.ranges, t.published, t.markAt = map[int64]bool{}, map[int64]bool{}, r.position
 		t.readAt = map[int]bool{}
-	case h.Generation != t.generation && t.staged != nil && mark.Step == tablestream.StepEnd:
+	case h.Generation != t.generation && t.staged != nil && mark.Step == streamformat.StepEnd:
 		// A task has forgotten that it began another load. A real sink finds that out from the record after this one.
 		w.commit(entry{table: r.table, request: &Request{Targets: []string{g.name}}})
 	case h.Generation != t.generation || t.staged == nil:
-	case mark.Step == tablestream.StepRanges:
+	case mark.Step == streamformat.StepRanges:
 		w.takeRanges(g, t, mark)
-	case mark.Step == tablestream.StepReplay && mark.Round == t.round:
+	case mark.Step == streamformat.StepReplay && mark.Round == t.round:
 		w.replay(t, r)
 		t.round, t.markAt = t.round+1, r.position
-	case mark.Step == tablestream.StepEnd:
+	case mark.Step == streamformat.StepEnd:
 		w.replay(t, r)
 		w.checkLoaded(g, t, r)
 		t.live, t.staged, t.loads = t.staged, nil, t.loads+1
 	}
 }
 
-func (w *world) takeRanges(g *target, t *replica, mark *tablestream.RangeMark) {
+func (w *world) takeRanges(g *target, t *replica, mark *streamformat.RangeMark) {
 	if slices.ContainsFunc(mark.Ranges, func(number int64) bool { return t.published[number] }) {
 		if len(mark.Ranges) > 1 {
 			w.t.Errorf("the ranges %v share a commit, although one was published before (I3)", mark.Ranges)
@@ -601,7 +602,7 @@ func (w *writer) EndRange(_ context.Context, end RangeEnd) (wantsMore bool, _ er
 	return w.target.isLake && len(w.rows) < 3, nil
 }
 
-func (w *writer) Commit(context.Context) (receipt tablestream.Receipt, err error) {
+func (w *writer) Commit(context.Context) (receipt streamformat.Receipt, err error) {
 	if w.target.isLake {
 		receipt.Data, err = json.Marshal(slices.Concat(slices.Collect(maps.Values(w.rows))...))
 		return receipt, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Writer writes ranges into one target. It may run in any process. An error that is no [Failure] counts as TargetFailed. After any
@@ -23,7 +24,7 @@ type Writer interface {
 	EndRange(ctx context.Context, end RangeEnd) (wantsMore bool, err error)
 
 	// Commit makes the ranges since Open durable.
-	Commit(ctx context.Context) (tablestream.Receipt, error)
+	Commit(ctx context.Context) (streamformat.Receipt, error)
 
 	// Discard ends a commit. It does nothing if none is open.
 	Discard()
@@ -35,7 +36,7 @@ type Destination struct {
 	Name       tablestream.Name `json:"name"`
 	Generation int64            `json:"generation"`
 	Round      int              `json:"round,omitempty"`
-	Task       int64            `json:"task,omitempty"` // that of the load's tablestream.StepResume; 0 if it has none
+	Task       int64            `json:"task,omitempty"` // that of the load's streamformat.StepResume; 0 if it has none
 }
 
 // RangeEnd is the end of a range.
@@ -46,10 +47,10 @@ type RangeEnd struct {
 
 // writeResult is a writer's response to any message.
 type writeResult struct {
-	WantsMore bool                `json:"wants_more,omitempty"`
-	Receipt   tablestream.Receipt `json:"receipt,omitzero"`
-	Failure   *Failure            `json:"failure,omitempty"`
-	Offer     Offer               `json:"offer,omitzero"` // after opOpen
+	WantsMore bool                 `json:"wants_more,omitempty"`
+	Receipt   streamformat.Receipt `json:"receipt,omitzero"`
+	Failure   *Failure             `json:"failure,omitempty"`
+	Offer     Offer                `json:"offer,omitzero"` // after opOpen
 
 	LacksRing bool `json:"lacks_ring,omitempty"` // the copier has to send the message that opShared has referred to
 	TakesMore bool `json:"takes_more,omitempty"` // after opShared; see [sharedPiece.More]

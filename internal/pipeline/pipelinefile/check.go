@@ -19,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -118,7 +119,7 @@ func checkTarget(name string, t api.PipelineTarget) error {
 	problems = append(problems, checkChoice(path+".consistency", t.Consistency, "table", "transactional"))
 	problems = append(problems, checkChoice(path+".resyncs", t.Resyncs, "compare", ResyncsByLoad))
 	problems = append(problems, checkChoice(path+".names", t.Names, string(namestyle.SnakeCase), string(namestyle.Lower)))
-	problems = append(problems, checkChoice(path+".past_values", t.PastValues, tablestream.ErasePastValues, tablestream.KeepPastValues))
+	problems = append(problems, checkChoice(path+".past_values", t.PastValues, streamspec.ErasePastValues, streamspec.KeepPastValues))
 	if t.Consistency == "transactional" && t.Tasks > 1 {
 		problems = append(problems, fmt.Errorf("%s: one task writes all tables of a transactional target; remove tasks", path))
 	}

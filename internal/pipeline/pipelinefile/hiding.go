@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -19,7 +20,7 @@ func HidingRules(p api.Pipeline) []api.TableRule {
 
 	rules := append(slices.Clone(p.Tables), api.TableRule{Match: "*"})
 	for i := range rules {
-		rules[i].Exclude, rules[i].Mask = slices.Concat(rules[i].Exclude, p.Exclude), tablestream.JoinMasks(rules[i].Mask, p.Mask)
+		rules[i].Exclude, rules[i].Mask = slices.Concat(rules[i].Exclude, p.Exclude), streamspec.JoinMasks(rules[i].Mask, p.Mask)
 	}
 	return rules
 }
@@ -36,13 +37,13 @@ func checkHiding(p api.Pipeline) error {
 	}
 
 	checkMasks(p.Mask, "mask: the mask of column %.60q")
-	common := tablestream.Rule{Exclude: p.Exclude, Mask: p.Mask}
+	common := streamspec.Rule{Exclude: p.Exclude, Mask: p.Mask}
 	for i, rule := range p.Tables {
 		checkMasks(rule.Mask, "tables: the mask of column %.60q in rule %d", i+1)
 		problems = append(problems, checkChoice(fmt.Sprintf("tables: new_columns in rule %d", i+1), rule.NewColumns,
-			tablestream.WaitForNewColumns, tablestream.AllowNewColumns))
+			streamspec.WaitForNewColumns, streamspec.AllowNewColumns))
 		problems = append(problems, checkChoice(fmt.Sprintf("tables: on_error in rule %d", i+1), rule.OnError,
-			tablestream.StopOnError, tablestream.SetNullOnError))
+			streamspec.StopOnError, streamspec.SetNullOnError))
 
 		if at := slices.IndexFunc(rule.Allow, common.HidesName); at >= 0 {
 			problems = append(problems, fmt.Errorf("tables: rule %d allows the column %.60q, which the file hides in all tables. "+

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -20,7 +21,7 @@ const AutoFreshness = "auto"
 // ParseFreshness reads a freshness that is a time.
 func ParseFreshness(text string) (time.Duration, error) {
 	freshness, err := time.ParseDuration(text)
-	if err != nil || freshness < time.Second || freshness > tablestream.MaxFreshness {
+	if err != nil || freshness < time.Second || freshness > streamspec.MaxFreshness {
 		return 0, errors.New("it must be a time from 1s to 1h, such as 30s or 2m")
 	}
 	return freshness, nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/installation"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -85,8 +86,8 @@ func Reverse(p api.Pipeline, tables []api.PlannedTable) (api.Pipeline, error) {
 			URL:         strings.TrimRight(identityParameter.ReplaceAllString(p.Source.URL, "$1"), "?&"),
 			SSH:         p.Source.SSH,
 			Auth:        p.Source.Auth,
-			Schema:      tablestream.FullSchema,
-			Consistency: tablestream.Transactional,
+			Schema:      streamspec.FullSchema,
+			Consistency: streamspec.Transactional,
 			Types:       types,
 		}},
 	}

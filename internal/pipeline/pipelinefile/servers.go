@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -102,8 +102,8 @@ func checkServer(p api.Pipeline, server string) error {
 		return fmt.Errorf("%s: write the name of a server in lower case", path)
 	case KindOf(own).Polls() != KindOf(p).Polls():
 		return fmt.Errorf("%s.changes: all servers need the same value", path)
-	case own.Source.Config[tablestream.LoadsKey] != "":
-		return fmt.Errorf("%s.config: the pipeline decides %s itself; remove it", path, tablestream.LoadsKey)
+	case own.Source.Config[streamspec.LoadsKey] != "":
+		return fmt.Errorf("%s.config: the pipeline decides %s itself; remove it", path, streamspec.LoadsKey)
 	}
 
 	if first := FindServer(p, p.Sources[server]); first != server {

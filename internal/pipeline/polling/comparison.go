@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/keyhash"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 const (
@@ -36,7 +36,7 @@ type comparison struct {
 	pass *keyhash.Pass
 
 	deferred     spool // the rows that follow the deletes, see similarkeys.go
-	waiting      []tablestream.Change
+	waiting      []streamformat.Change
 	waitingBytes int
 	rows         int
 	changedRows  int
@@ -177,9 +177,9 @@ func (c *comparison) compare(ctx context.Context) error {
 	case keyhash.Deferred:
 		return ofStore(c.deferred.add(c.hashedRow))
 	case keyhash.New:
-		c.row.Op = tablestream.Insert
+		c.row.Op = streamformat.Insert
 	case keyhash.Changed:
-		c.row.Op = tablestream.Update
+		c.row.Op = streamformat.Update
 	}
 	return c.queue(ctx, c.row)
 }
@@ -194,7 +194,7 @@ func (c *comparison) keepAlive(ctx context.Context) error {
 	return cmp.Or(c.send(ctx), c.task.driver.Report(c.task))
 }
 
-func (c *comparison) queue(ctx context.Context, change tablestream.Change) error {
+func (c *comparison) queue(ctx context.Context, change streamformat.Change) error {
 	change.Row, change.Originals = slices.Clone(change.Row), slices.Clone(change.Originals)
 	c.waiting, c.waitingBytes = append(c.waiting, change), c.waitingBytes+len(change.Row)+len(change.Originals)
 	if c.waitingBytes < maxWaitingBytes && !c.pass.IsFull() {

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/keyhash"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // progress is the note of a table in the store.
@@ -51,12 +51,12 @@ type hasher struct {
 
 	// These describe the last row.
 	hashedRow
-	key tablestream.Change
+	key streamformat.Change
 }
 
 // hashedRow is a row with its entry in the store.
 type hashedRow struct {
-	row       tablestream.Change
+	row       streamformat.Change
 	storedKey []byte
 	hash      uint64
 }

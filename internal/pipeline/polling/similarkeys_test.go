@@ -4,14 +4,14 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 func TestKeysThatACollationMayConfuseHaveOneFingerprint(t *testing.T) {
 	fingerprint := newFingerprinter([]connectapi.Field{{Schema: connectapi.Int64Schema}, {Schema: connectapi.StringSchema}})
 	of := func(n int64, text string) uint64 {
-		key := tablestream.Change{Row: connectapi.AppendBytes(connectapi.AppendInt(nil, n), []byte(text))}
+		key := streamformat.Change{Row: connectapi.AppendBytes(connectapi.AppendInt(nil, n), []byte(text))}
 		return fingerprint(new(tableread.Hasher).StoredKey(&key))
 	}
 

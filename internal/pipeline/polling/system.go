@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/keyhash"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // System is a database with the configuration of its connector. See [Extend].
@@ -81,7 +82,7 @@ func (s *System) syntax() pollspec.Syntax {
 func (s *System) isCopy() bool { return s.spec.Copy != "" }
 
 func (s *System) hasFullSchema() bool {
-	return s.Settings.Raw[tablestream.SchemaKey] == tablestream.FullSchema
+	return s.Settings.Raw[streamspec.SchemaKey] == streamspec.FullSchema
 }
 
 func nameOf(id cdc.TableID) tablestream.Name {

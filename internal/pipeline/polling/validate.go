@@ -7,9 +7,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // validate checks the rules, the cursors and the queries against the database. Its error may only consist of warnings.
@@ -29,7 +29,7 @@ func (s *System) validate(ctx context.Context) error {
 	if warning := blockingOf(ctx, session); warning != "" {
 		findings = append(findings, warningf("%s", warning))
 	}
-	if s.spec.Copy == copies.InParallel && s.Settings.Loads == tablestream.InRanges && !s.SharesSnapshots && !s.usesPool() {
+	if s.spec.Copy == copies.InParallel && s.Settings.Loads == streamspec.InRanges && !s.SharesSnapshots && !s.usesPool() {
 		findings = append(findings, warningf("the parts of the tables are read at different moments, so the copy is only "+
 			"consistent if nobody writes meanwhile. With --consistent, a single reader reads all tables in one transaction"))
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Filter is a scope for the columns of one definition. It is safe for concurrent use.
@@ -26,7 +28,7 @@ func NewFilter(s *tablestream.Scope, d *tablestream.Definition) (*Filter, error)
 	f := &Filter{Shards: s.Shards, Values: s.Values}
 	f.Column = slices.IndexFunc(d.Columns, func(c tablestream.Column) bool { return c.ID == s.Column })
 	switch {
-	case len(s.Shards) > 0 && d.Columns[0].ID != tablestream.ShardColumn:
+	case len(s.Shards) > 0 && d.Columns[0].ID != streamspec.ShardColumn:
 		return nil, errors.New("it is no longer merged")
 	case s.Column == "":
 		return f, nil
@@ -119,8 +121,8 @@ func (f *Filter) HasText(column int, text []byte) bool {
 }
 
 // HasChange reports whether the row of a change belongs to the scope.
-func (f *Filter) HasChange(d *tablestream.Definition, c *tablestream.Change) bool {
-	isKey, count := c.Op == tablestream.Delete && len(d.Key) > 0, max(f.Column, 0)+1
+func (f *Filter) HasChange(d *tablestream.Definition, c *streamformat.Change) bool {
+	isKey, count := c.Op == streamformat.Delete && len(d.Key) > 0, max(f.Column, 0)+1
 	if isKey {
 		count = len(d.Key)
 	}

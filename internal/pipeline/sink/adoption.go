@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // hasColumn reports whether a surveyed table has a column. It ignores the case of the name.
@@ -179,7 +180,7 @@ func describeMisfit(err error) (text, remedy string) {
 
 // noteLoad notes when a load has begun, for unlessMisfit. A load from before the task was opened does not count unless the
 // table has asked for it, since it may lack the user's correction of the source.
-func (ld *loader) noteLoad(r *tablestream.Record) {
+func (ld *loader) noteLoad(r *streamformat.Record) {
 	topic := ld.table.topic
 	if r.Generation != topic.generation && (topic.awaitsLoad || r.Time().After(ld.openedAt)) {
 		topic.loadBeganAt, topic.awaitsLoad = time.Now(), false

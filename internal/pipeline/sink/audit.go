@@ -8,6 +8,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // fidelity returns how exactly this release stores values in the target, or "" if the target is no Auditor.
@@ -21,14 +22,14 @@ func (c *catalog) fidelity() string {
 // audit asks the target whether the table has values that an earlier release has stored less exactly than they would be stored
 // now. If so, the table waits for a load. A table that is being loaded is audited when that load has ended, since the load's
 // rows may be as wrong as the older ones.
-func (t *replica) audit(ctx context.Context, r *tablestream.Record) error {
+func (t *replica) audit(ctx context.Context, r *streamformat.Record) error {
 	auditor := t.target.Auditor
 	if auditor == nil {
 		return nil
 	}
 
 	if t.target.OriginalKeeper != nil && !r.SendsOriginals {
-		if mayBringRows := r.Kind != tablestream.Describe || r.Ranges != nil; mayBringRows {
+		if mayBringRows := r.Kind != streamformat.Describe || r.Ranges != nil; mayBringRows {
 			t.table.state.Fidelity = ""
 		}
 		return nil

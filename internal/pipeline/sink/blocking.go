@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // If the task keeps transactions whole, a table that fails holds the others back, since no commit is complete without it. The
@@ -143,7 +143,7 @@ func (x *transactions) BeginBatch(_ context.Context, records *connectapi.Records
 		if q == nil || q.cutOff == nil && (t == nil || t.failure == nil) {
 			continue
 		}
-		r, err := tablestream.Decode(record.Value.Encoded(), q.definition)
+		r, err := streamformat.Decode(record.Value.Encoded(), q.definition)
 		if err != nil || !follow.BeginsLoadFor(x.cfg.TargetName, r) {
 			continue
 		}

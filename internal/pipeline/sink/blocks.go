@@ -3,15 +3,15 @@ package sink
 import (
 	"context"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A source sends the rows of a load through the table's topic if one of the pipeline's plugins can't load ranges, and with
 // "topics: debezium". Such a load is a LoadBegin, any number of blocks among the table's changes, and a LoadEnd.
 
-func (ld *loader) beginBlocks(ctx context.Context, r *tablestream.Record) error {
+func (ld *loader) beginBlocks(ctx context.Context, r *streamformat.Record) error {
 	next, err := ld.prepareLoad(ctx, r)
 	if err != nil {
 		return err
@@ -28,7 +28,7 @@ func (ld *loader) beginBlocks(ctx context.Context, r *tablestream.Record) error 
 }
 
 // takeBlock adds the rows of a block, unless its definition ends the load.
-func (ld *loader) takeBlock(ctx context.Context, r *tablestream.Record) error {
+func (ld *loader) takeBlock(ctx context.Context, r *streamformat.Record) error {
 	// The block may have rows that earlier blocks in the buffer have too. Those are written first, so that the newer rows
 	// replace them.
 	if r.MayOverlap && ld.table.state.Mode != contract.History && ld.writer.buffer.HasLoadedRows() {
@@ -43,7 +43,7 @@ func (ld *loader) takeBlock(ctx context.Context, r *tablestream.Record) error {
 }
 
 // endBlocks ends a load. In the mode soft_delete it marks the rows that the load has not sent as deleted.
-func (ld *loader) endBlocks(ctx context.Context, r *tablestream.Record) error {
+func (ld *loader) endBlocks(ctx context.Context, r *streamformat.Record) error {
 	if err := ld.schema.follow(ctx, r); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // catalog finds tables in the target, and decides which of them the connector may write.
@@ -91,7 +92,7 @@ func (c *catalog) wasWrittenFor(t *storedTable, source contract.Name) bool {
 	}
 
 	end := strings.Index(s.Topic, ".table.") // where the other pipeline's topic prefix ends
-	return end >= 0 && s.Topic == tablestream.TopicOf(s.Topic[:end], source)
+	return end >= 0 && s.Topic == streamformat.TopicOf(s.Topic[:end], source)
 }
 
 // isSameName reports whether the target takes two names for those of one table.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -31,13 +31,13 @@ import (
 
 // claimTo returns the claim of this connector to a table of the source.
 func (c *catalog) claimTo(source contract.Name) tablestate.Claim {
-	parsed, _ := tablestream.ParseClaim(c.cfg.Claim) // Open has refused a claim that can't be parsed
+	parsed, _ := streamformat.ParseClaim(c.cfg.Claim) // Open has refused a claim that can't be parsed
 	return tablestate.Claim{Claim: parsed, Adopts: matchesAny(c.cfg.Adopted, source)}
 }
 
 func checkClaim(text string) error {
-	if _, err := tablestream.ParseClaim(text); err != nil {
-		return connectapi.ConfigError(tablestream.ClaimKey, err)
+	if _, err := streamformat.ParseClaim(text); err != nil {
+		return connectapi.ConfigError(streamformat.ClaimKey, err)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A table that has only missed changes still has nearly all rows right. So the source may offer a comparison in the place of a load.
@@ -25,7 +26,7 @@ import (
 // the table loaded.
 
 // beginComparison accepts or declines the comparison of a mark.
-func (t *replica) beginComparison(ctx context.Context, r *tablestream.Record) error {
+func (t *replica) beginComparison(ctx context.Context, r *streamformat.Record) error {
 	if err := t.writer.abandonRanges(r.Reason); err != nil {
 		return err
 	}
@@ -69,7 +70,7 @@ func (t *replica) beginComparison(ctx context.Context, r *tablestream.Record) er
 }
 
 // acceptComparison gives the table the state for the comparison of a mark.
-func (t *replica) acceptComparison(ctx context.Context, r *tablestream.Record) error {
+func (t *replica) acceptComparison(ctx context.Context, r *streamformat.Record) error {
 	next, shape := t.table.state, t.table.comparedShape(r.Definition).InEpochOf(r.Definition)
 	isAdopted, isPrepared := next.Live == nil || next.SkipsChanges, next.Live == nil && next.IsPrepared
 	next.BeginComparison(r, shape)
@@ -79,7 +80,7 @@ func (t *replica) acceptComparison(ctx context.Context, r *tablestream.Record) e
 	if isAdopted {
 		next.Fidelity = t.table.formerFidelity
 	}
-	if isAdopted && next.Cause == tablestream.FirstLoadReason {
+	if isAdopted && next.Cause == streamformat.FirstLoadReason {
 		next.Cause = load.AdoptionReason
 	}
 
@@ -180,7 +181,7 @@ func (t *storedTable) inheritRows(former *tablestate.State) {
 // its rows hide. For a table that waits, it checks again whether it would accept a comparison. If not, the table asks for a
 // load at once, so that it can share the load of other targets, instead of declining a comparison and having the source read
 // again.
-func (t *replica) reviewComparability(r *tablestream.Record) {
+func (t *replica) reviewComparability(r *streamformat.Record) {
 	switch s := &t.table.state; {
 	case s.IsCurrent() && !s.HasLoad() && !s.IsComparing:
 		s.Hidden = r.Hidden

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
@@ -17,7 +17,7 @@ import (
 
 // planExisting adds to the plan of a copy what the target knows about the user's table: the kinds of its columns, and whether
 // it is in a database that the copy reads.
-func (pl *planner) planExisting(ctx context.Context, p *tablescan.PlannedReplica, stream tablescan.PlannedStream, sources []string) error {
+func (pl *planner) planExisting(ctx context.Context, p *plans.PlannedReplica, stream plans.PlannedStream, sources []string) error {
 	target, d := pl.wholeTables(), stream.Definition
 	if target.ColumnMatcher == nil {
 		return nil

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // ownTables are all tables that belong to the sink.
@@ -135,7 +135,7 @@ func (own ownTables) findSources(sequences []tablescan.Sequence) {
 	prefix, _, _ := strings.Cut(own.Topics[own.Current[0].Name], ".table.")
 	byTopic := map[string]contract.Name{}
 	for _, sequence := range sequences {
-		byTopic[tablestream.TopicOf(prefix, sequence.Table)] = sequence.Table
+		byTopic[streamformat.TopicOf(prefix, sequence.Table)] = sequence.Table
 	}
 	for _, t := range own.Current {
 		t.Source = byTopic[own.Topics[t.Name]]

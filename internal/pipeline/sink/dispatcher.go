@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Open returns a sink task that keeps replicas in a target, and closes that with itself. ctx is that of connectapi.Sink.Open.
@@ -79,8 +80,8 @@ type topic struct {
 	heldFrom   int64                   // the offset of the hold's first record
 	last       int64                   // the offset of the last record
 
-	record *tablestream.Record // the record that the table is taking, or nil
-	work   *coroutine          // nil unless some work on the table runs or is suspended
+	record *streamformat.Record // the record that the table is taking, or nil
+	work   *coroutine           // nil unless some work on the table runs or is suspended
 
 	refusal *refusal // nil unless the table looks for a later load; see lookahead.go
 
@@ -122,7 +123,7 @@ func (d *dispatcher) Write(ctx context.Context, c *table.Change) error {
 
 	// The topic of the source's commits can match a user's pattern for topics. This task does not keep transactions whole, so
 	// it skips them.
-	if tablestream.IsCommit(c.Row.Encoded()) {
+	if streamformat.IsCommit(c.Row.Encoded()) {
 		return nil
 	}
 
@@ -132,7 +133,7 @@ func (d *dispatcher) Write(ctx context.Context, c *table.Change) error {
 	} else if t := d.topics[origin.Topic]; t != nil {
 		last = t.definition
 	}
-	r, err := tablestream.Decode(c.Row.Encoded(), last)
+	r, err := streamformat.Decode(c.Row.Encoded(), last)
 	if err != nil {
 		return table.Reject(err)
 	}
@@ -147,7 +148,7 @@ func checkPartition(origin connectapi.Origin) error {
 }
 
 // accept passes a record to its table. It only returns errors of the connection, and errDeferred.
-func (d *dispatcher) accept(ctx context.Context, origin connectapi.Origin, r *tablestream.Record) error {
+func (d *dispatcher) accept(ctx context.Context, origin connectapi.Origin, r *streamformat.Record) error {
 	t := d.topics[origin.Topic]
 	if t == nil {
 		t = &topic{partition: origin.TopicPartition()}
@@ -200,7 +201,7 @@ func (d *dispatcher) accept(ctx context.Context, origin connectapi.Origin, r *ta
 	return d.makeRoom(ctx)
 }
 
-func (d *dispatcher) take(ctx context.Context, t *topic, origin connectapi.Origin, r *tablestream.Record) (err error) {
+func (d *dispatcher) take(ctx context.Context, t *topic, origin connectapi.Origin, r *streamformat.Record) (err error) {
 	t.record = r
 	defer func() { t.record = nil }()
 
@@ -278,11 +279,11 @@ func (d *dispatcher) postpone(t *topic, offset int64) {
 }
 
 // schedule sets the time at which a table is flushed. It flushes at once after a drop, or if there is nothing to store.
-func (d *dispatcher) schedule(ctx context.Context, t *topic, r *tablestream.Record) error {
+func (d *dispatcher) schedule(ctx context.Context, t *topic, r *streamformat.Record) error {
 	const lingersInLoad = 20
 	linger := d.traits.Linger
 	switch {
-	case !t.replica.writer.isDirty, r.Kind == tablestream.Drop:
+	case !t.replica.writer.isDirty, r.Kind == streamformat.Drop:
 		return d.flush(ctx, t)
 	case t.replica.writer.isIdle && t.failure == nil:
 		linger = d.idleLinger()
@@ -300,16 +301,16 @@ func (d *dispatcher) schedule(ctx context.Context, t *topic, r *tablestream.Reco
 		// Somebody waits for the barrier, so the table is committed right after this batch of records. That commit also answers
 		// later barriers in the batch.
 		linger = 0
-	case r.Kind == tablestream.Block, r.Kind == tablestream.LoadBegin:
+	case r.Kind == streamformat.Block, r.Kind == streamformat.LoadBegin:
 		linger *= lingersInLoad
-	case r.Ranges != nil && r.Ranges.Step == tablestream.StepRanges:
+	case r.Ranges != nil && r.Ranges.Step == streamformat.StepRanges:
 		// Nothing waits for a mark of ranges to be stored, and a commit for each would delay the other tables.
 		linger = rangesLinger
 	case r.Ranges != nil, r.Scope != nil:
 		// The status only shows what is stored. After any other mark, or a scope, users should soon see that the table streams
 		// or needs a load.
 		linger = min(linger, maxMarkLinger)
-	case r.Kind == tablestream.Changes && linger <= shortLinger:
+	case r.Kind == streamformat.Changes && linger <= shortLinger:
 		linger = max(linger-time.Since(d.flushedAt), linger/10)
 	case t.replica.writer.shownCommits.HoldsBack():
 		d.showHeldChanges()

@@ -8,6 +8,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A rule that excludes a further column gives its table another epoch. So every sink gets rid of that column's values, if need
@@ -49,7 +51,7 @@ func hasSourceID(s *shapes.Shape, id string) bool {
 }
 
 // noteBase keeps the base epoch of a record that the table follows.
-func (t *storedTable) noteBase(r *tablestream.Record) {
+func (t *storedTable) noteBase(r *streamformat.Record) {
 	t.state.Base = tablestate.Base{}
 	if r.BaseEpoch != "" {
 		t.state.Base = tablestate.Base{Epoch: r.BaseEpoch, Of: r.Definition.Epoch}
@@ -58,9 +60,9 @@ func (t *storedTable) noteBase(r *tablestream.Record) {
 
 // blank reports whether the table can take waiting changes without the values of columns that are now excluded, and needs no
 // load for that, since it is about to drop those columns. If so, it notes the columns as blanked.
-func (w *tableWriter) blank(r *tablestream.Record) bool {
+func (w *tableWriter) blank(r *streamformat.Record) bool {
 	d := r.Definition
-	if !w.table.canErase() || r.Kind != tablestream.Changes || r.Generation != 0 || len(d.Key) == 0 || hasKeyAmong(d, w.hidden) {
+	if !w.table.canErase() || r.Kind != streamformat.Changes || r.Generation != 0 || len(d.Key) == 0 || hasKeyAmong(d, w.hidden) {
 		return false
 	}
 	if hasFill(d, w.hidden) || !slices.Equal(w.waiting.exclusions.RevealedIn(d), w.hidden) {
@@ -91,7 +93,7 @@ func (t *storedTable) checkBlanked(d *tablestream.Definition) {
 }
 
 // withoutMasks returns a Hiding that has only the exclusions of another.
-func withoutMasks(h tablestream.Hiding) *tablestream.Hiding {
+func withoutMasks(h streamspec.Hiding) *streamspec.Hiding {
 	h.Rules = slices.Clone(h.Rules)
 	for i := range h.Rules {
 		h.Rules[i].Mask = nil

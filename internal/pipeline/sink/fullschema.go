@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // fullSchema gives a table the indexes and constraints of its source, if the target is a [contract.Furnisher].
@@ -67,7 +68,7 @@ func (fs *fullSchema) relax(ctx context.Context) error {
 
 // release has the target remove what ties the table to others, such as foreign keys. It is called when the source has dropped
 // the table.
-func (fs *fullSchema) release(ctx context.Context, r *tablestream.Record) error {
+func (fs *fullSchema) release(ctx context.Context, r *streamformat.Record) error {
 	furnisher := fs.target.Furnisher
 	if furnisher == nil || fs.table.encoder == nil || !fs.table.encoder.IsFull || r.MovedTo != "" || fs.table.state.IsDropped {
 		return nil
@@ -78,7 +79,7 @@ func (fs *fullSchema) release(ctx context.Context, r *tablestream.Record) error 
 }
 
 // withStructure notes the structure of a load's first record in the new shape, and returns a call that passes it to the target.
-func (sc *schemaChanger) withStructure(r *tablestream.Record, created *shapes.Shape, call stepFunc) stepFunc {
+func (sc *schemaChanger) withStructure(r *streamformat.Record, created *shapes.Shape, call stepFunc) stepFunc {
 	// A damaged structure is ignored here. takeStructure reports it when the table is described.
 	structure, _ := r.Structure()
 	if !created.IsFull || sc.table.state.IsPrepared || structure == nil {
@@ -95,13 +96,13 @@ func (sc *schemaChanger) withStructure(r *tablestream.Record, created *shapes.Sh
 
 // awaitsStructure reports whether a table that has taken a record is yet to get its indexes, which may take hours. A barrier
 // without a structure shows that the source has none to send.
-func (fs *fullSchema) awaitsStructure(r *tablestream.Record) bool {
+func (fs *fullSchema) awaitsStructure(r *streamformat.Record) bool {
 	return fs.designer.WantsFullSchema() && fs.table.encoder != nil && fs.table.encoder.IsFull && fs.applied.shape != fs.table.state.Live &&
 		(r.Barrier == 0 || len(r.Data) > 0)
 }
 
 // takeStructure applies the indexes and constraints that a Describe record lists. The table must already have the record's columns.
-func (fs *fullSchema) takeStructure(ctx context.Context, r *tablestream.Record) error {
+func (fs *fullSchema) takeStructure(ctx context.Context, r *streamformat.Record) error {
 	furnisher := fs.target.Furnisher
 	if len(r.Data) == 0 || furnisher == nil || !furnisher.WantsFullSchema() || fs.table.encoder == nil || !fs.table.encoder.IsFull {
 		return nil

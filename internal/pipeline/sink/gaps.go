@@ -7,10 +7,10 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // The past rows of the modes soft_delete and history come from changes, and no load can bring a lost change back. So
@@ -30,7 +30,7 @@ func (t *storedTable) noteGap(cause string) {
 
 // markGap is called when a load begins in a table that exists. In a history, it adds the row which says that all earlier rows are
 // gone.
-func (w *tableWriter) markGap(r *tablestream.Record) error {
+func (w *tableWriter) markGap(r *streamformat.Record) error {
 	mark := ""
 	if w.table.state.Gap.IsUnmarked() {
 		mark, w.table.state.Gap.UntilMillis = tablestate.GapMark, max(r.Millis, 1)
@@ -41,12 +41,12 @@ func (w *tableWriter) markGap(r *tablestream.Record) error {
 	if w.table.state.Mode != contract.History || isEmpty && mark == "" {
 		return nil
 	}
-	return w.fill(r, func(b *rowbuffer.Builder, r *tablestream.Record) error { return b.AddTruncation(r, mark) })
+	return w.fill(r, func(b *rowbuffer.Builder, r *streamformat.Record) error { return b.AddTruncation(r, mark) })
 }
 
 // endGap marks and closes the gap of a table that the source has dropped, since no load will come to do that. The gap of a
 // renamed table stays open, and moves to the new name with its state.
-func (w *tableWriter) endGap(r *tablestream.Record) error {
+func (w *tableWriter) endGap(r *streamformat.Record) error {
 	if r.MovedTo != "" || !w.table.state.KeepsPastRows() || w.table.encoder == nil {
 		return nil
 	}

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Most records only add rows to a buffer. The others may call the target, to open a table or to take a step of its load. If the
@@ -25,7 +25,7 @@ type inbox struct {
 }
 
 // receive passes a record to its table, now or with the next wave.
-func (d *dispatcher) receive(ctx context.Context, origin connectapi.Origin, r *tablestream.Record) error {
+func (d *dispatcher) receive(ctx context.Context, origin connectapi.Origin, r *streamformat.Record) error {
 	if d.inbox.bytes > d.traits.BatchBytes/inboxesPerBatch || followsRename(origin, r) {
 		if err := d.emptyInbox(ctx); err != nil || d.task.IsStoppedAt(origin) {
 			return err
@@ -33,7 +33,7 @@ func (d *dispatcher) receive(ctx context.Context, origin connectapi.Origin, r *t
 	}
 
 	t, waiting := d.topics[origin.Topic], d.inbox.byTopic[origin.Topic]
-	hasRows := r.Kind == tablestream.Changes || r.Kind == tablestream.Block
+	hasRows := r.Kind == streamformat.Changes || r.Kind == streamformat.Block
 	needsNoCall := t != nil && (t.isIgnored || t.replica != nil && hasRows)
 	if !d.calls.isConcurrent() || len(waiting) == 0 && (needsNoCall || followsRename(origin, r)) {
 		return d.accept(ctx, origin, r)

@@ -12,10 +12,11 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A search index may refuse a single row for its values. A load would only meet that row again, so a mirror leaves it out: it
@@ -169,17 +170,17 @@ func (t *storedTable) awaitCorrections(refused tablestate.LeftOutRows) {
 }
 
 // watchForCorrections lets a table that has failed for refused rows ask for a load, if that may succeed after a record.
-func (t *storedTable) watchForCorrections(r *tablestream.Record) {
+func (t *storedTable) watchForCorrections(r *streamformat.Record) {
 	s, d := &t.state, r.Definition
 	refusing, _ := s.Loaded()
 	isRedefined := !d.IsProvisional && (refusing == nil || !t.designer.IsUpToDate(refusing, d))
-	if isRedefined || r.Kind == tablestream.Truncate || r.Kind == tablestream.Invalid {
+	if isRedefined || r.Kind == streamformat.Truncate || r.Kind == streamformat.Invalid {
 		s.StopAwaiting()
 		return
 	}
 
 	encoder, err := tablescan.NewEncoder(d, nil)
-	if r.Kind != tablestream.Changes || len(s.LeftOut.AwaitedKeys) == 0 || err != nil {
+	if r.Kind != streamformat.Changes || len(s.LeftOut.AwaitedKeys) == 0 || err != nil {
 		return
 	}
 
@@ -192,7 +193,7 @@ func (t *storedTable) watchForCorrections(r *tablestream.Record) {
 			// record.
 			s.StopAwaiting()
 			return
-		case c.Op == tablestream.Delete:
+		case c.Op == streamformat.Delete:
 			read = encoder.Key
 		}
 		if row, err := read(c.Row); err == nil {
@@ -251,13 +252,13 @@ func visibleLeftOut(s *tablestate.State) tablestate.LeftOutRows {
 func (t *storedTable) warnOfLeftOut(name contract.Name) {
 	subject, rows := connectapi.Subject{Topic: t.stored.Topic}, visibleLeftOut(&t.stored)
 	if len(rows) == 0 {
-		t.task.Status.Resolve(connectapi.Resolution{Code: tablestream.CodeRowsRefused, Subject: subject})
+		t.task.Status.Resolve(connectapi.Resolution{Code: streamspec.CodeRowsRefused, Subject: subject})
 		return
 	}
 
 	subject.Table = name.String()
 	t.task.Status.Set(connectapi.Condition{
-		Code:     tablestream.CodeRowsRefused,
+		Code:     streamspec.CodeRowsRefused,
 		Subject:  subject,
 		Severity: connectapi.SeverityDataLoss,
 		Count:    int64(len(rows)),

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // loader carries out the loads of a table, in ranges (ranges.go) or in blocks (blocks.go).
@@ -30,7 +30,7 @@ type loader struct {
 }
 
 // begin begins the load of the record at an offset.
-func (ld *loader) begin(ctx context.Context, offset int64, r *tablestream.Record) error {
+func (ld *loader) begin(ctx context.Context, offset int64, r *streamformat.Record) error {
 	if isDeclined, err := ld.reviewLoad(ctx, r); isDeclined || err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (ld *loader) begin(ctx context.Context, offset int64, r *tablestream.Record
 }
 
 // end ends a load at its last record.
-func (ld *loader) end(ctx context.Context, r *tablestream.Record) error {
+func (ld *loader) end(ctx context.Context, r *streamformat.Record) error {
 	if ld.table.state.LoadScope() != nil {
 		return ld.finishScope(ctx, r)
 	}
@@ -61,7 +61,7 @@ func (ld *loader) end(ctx context.Context, r *tablestream.Record) error {
 }
 
 // prepareLoad does what precedes a load, and returns the state from which that begins.
-func (ld *loader) prepareLoad(ctx context.Context, r *tablestream.Record) (next tablestate.State, err error) {
+func (ld *loader) prepareLoad(ctx context.Context, r *streamformat.Record) (next tablestate.State, err error) {
 	if err := ld.writer.abandonRanges(r.Reason); err != nil {
 		return next, err
 	}

@@ -3,8 +3,8 @@ package sink
 import (
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A prepared mirror pauses at the first mark of a load if the definition in that mark does not fit it. But the user may
@@ -33,7 +33,7 @@ func (d *dispatcher) lookAhead(t *topic, err error) {
 }
 
 // skipToLoad reports whether a record begins a later load than the one that a table has refused. The table then goes on with it.
-func (d *dispatcher) skipToLoad(t *topic, offset int64, r *tablestream.Record) bool {
+func (d *dispatcher) skipToLoad(t *topic, offset int64, r *streamformat.Record) bool {
 	isBegin := r.Ranges != nil && follow.BeginsLoadFor(d.cfg.TargetName, r)
 	if !isBegin || offset <= t.refusal.offset {
 		return false

@@ -10,6 +10,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A mirror usually skips what it can't write, since a load brings all rows again. A topic may have lost its older
@@ -18,7 +20,7 @@ import (
 // keeps its rows and goes on.
 
 // beginPartial handles the start of a load that lacks rows. Only a table that has nothing to lose takes it.
-func (ld *loader) beginPartial(ctx context.Context, r *tablestream.Record) error {
+func (ld *loader) beginPartial(ctx context.Context, r *streamformat.Record) error {
 	if err := ld.writer.flushRows(ctx); err != nil {
 		return err
 	}
@@ -62,7 +64,7 @@ func (t *storedTable) checkAdoptionFrom(ctx context.Context, d *tablestream.Defi
 
 func (t *storedTable) warnOfMissing(message string) {
 	t.task.Status.Set(connectapi.Condition{
-		Code:     tablestream.CodeChangesMissing,
+		Code:     streamspec.CodeChangesMissing,
 		Subject:  t.subject(),
 		Severity: connectapi.SeverityDataLoss,
 		Message:  message,

@@ -9,12 +9,12 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/originals"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A cell that can't hold its value gets the nearest one or null, and the row keeps the source's text in the column _originals.
@@ -84,7 +84,7 @@ func (sc *schemaChanger) addOriginals(ctx context.Context) error {
 }
 
 // takeOriginals notes what the writer of some ranges has found. It reports whether the ranges were written.
-func (ld *loader) takeOriginals(receipt tablestream.Receipt) (isWritten bool, _ error) {
+func (ld *loader) takeOriginals(receipt streamformat.Receipt) (isWritten bool, _ error) {
 	s := &ld.table.state
 	if receipt.LacksOriginals {
 		s.Originals.IsNeeded = true
@@ -103,20 +103,20 @@ func (ld *loader) takeOriginals(receipt tablestream.Receipt) (isWritten bool, _ 
 // showLostValues reports the columns that do not hold some values, as the stored state has them. A cutover looks at that.
 func (t *storedTable) showLostValues() {
 	subject, names := connectapi.Subject{Topic: t.stored.Topic}, strings.Join(t.stored.Originals.Names(), ", ")
-	t.task.Status.Clear(tablestream.CodeValuesInOriginals, subject)
-	t.task.Status.Clear(tablestream.CodeReplacedAsAllowed, subject)
+	t.task.Status.Clear(streamformat.CodeValuesInOriginals, subject)
+	t.task.Status.Clear(streamformat.CodeReplacedAsAllowed, subject)
 	if names == "" {
 		return
 	}
 
 	c := connectapi.Condition{
-		Code:     tablestream.CodeValuesInOriginals,
+		Code:     streamformat.CodeValuesInOriginals,
 		Subject:  t.subject(),
 		Severity: connectapi.SeverityInfo,
 		Message:  fmt.Sprintf("table %s can't hold some values of these columns, and keeps them in _originals: %.800s", t.name, names),
 	}
 	if loaded, _ := t.stored.Loaded(); loaded != nil && !t.canKeepOriginals(&contract.Table{IsPrepared: t.stored.IsPrepared, IsFull: loaded.IsFull}) {
-		c.Code, c.Severity = tablestream.CodeReplacedAsAllowed, connectapi.SeverityWarning
+		c.Code, c.Severity = streamformat.CodeReplacedAsAllowed, connectapi.SeverityWarning
 		c.Message = fmt.Sprintf("table %s can't hold some values of these columns, and has null or the nearest value in their "+
 			"place, as you have allowed: %.800s", t.name, names)
 	}
@@ -143,9 +143,9 @@ var errHasNull = errors.New("the scan has found a null")
 
 // auditZeroDates has a table of an earlier release resynced if it may have got null for a zero date of MySQL. That release stored a
 // condition for every other replacement, and the worker resyncs the tables that those conditions name.
-func (t *replica) auditZeroDates(ctx context.Context, r *tablestream.Record) error {
+func (t *replica) auditZeroDates(ctx context.Context, r *streamformat.Record) error {
 	s, enc := &t.table.state, t.table.encoder
-	if s.Originals.AreKept || !r.SendsOriginals || !s.IsCurrent() || s.HasLoad() || r.Kind == tablestream.LoadBegin {
+	if s.Originals.AreKept || !r.SendsOriginals || !s.IsCurrent() || s.HasLoad() || r.Kind == streamformat.LoadBegin {
 		return nil
 	}
 

@@ -5,10 +5,11 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/objstore/traffic"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/pace"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // In an object store each commit costs money, so the changes of a streaming table may wait longer than Traits.Linger. Package pace
@@ -20,7 +21,7 @@ const scheduleInterval = time.Second
 // pacer measures the commits of a task's tables, and has package pace schedule them.
 type pacer struct {
 	scheduler *pace.Scheduler
-	rules     []tablestream.FreshnessRule
+	rules     []streamspec.FreshnessRule
 	traffic   *traffic.Counter // may be nil
 
 	holdsBack bool // the target's linger is so long that changes count as held back even without a schedule
@@ -31,9 +32,9 @@ type pacer struct {
 }
 
 func newPacer(cfg contract.Config, traits contract.Traits) (*pacer, error) {
-	rules, err := tablestream.ParseFreshnessRules(cfg.FreshnessRules)
+	rules, err := streamspec.ParseFreshnessRules(cfg.FreshnessRules)
 	if err != nil {
-		return nil, connectapi.ConfigError(tablestream.FreshnessRulesKey, err)
+		return nil, connectapi.ConfigError(streamspec.FreshnessRulesKey, err)
 	}
 	return &pacer{
 		scheduler: pace.NewScheduler(int(cfg.WritesPerMinute), traits.Linger),
@@ -48,7 +49,7 @@ func isCharged(counter *traffic.Counter) bool { return counter.Usage() != traffi
 
 // newTable returns the pace of a table, or nil if its commits neither cost anything nor have an interval that is long or its own.
 func (p *pacer) newTable(source contract.Name) *pace.Table {
-	fixed := tablestream.FreshnessOf(p.rules, source)
+	fixed := streamspec.FreshnessOf(p.rules, source)
 	if fixed == 0 && p.traffic == nil && !p.holdsBack {
 		return nil
 	}
@@ -104,16 +105,16 @@ func (d *dispatcher) isPaced(t *topic) bool {
 
 // mayHoldBack reports whether the commit of a record can wait. That is so for changes, and for a definition that only repeats a
 // barrier which the table has answered.
-func (w *tableWriter) mayHoldBack(r *tablestream.Record) bool {
-	isRepeat := r.Kind == tablestream.Describe && r.Ranges == nil && r.Scope == nil && w.table.state.Barrier == w.answeredBarrier()
-	return r.Kind == tablestream.Changes || isRepeat
+func (w *tableWriter) mayHoldBack(r *streamformat.Record) bool {
+	isRepeat := r.Kind == streamformat.Describe && r.Ranges == nil && r.Scope == nil && w.table.state.Barrier == w.answeredBarrier()
+	return r.Kind == streamformat.Changes || isRepeat
 }
 
 // schedulePaced leaves the time of a table's commit to the schedule. Until the next schedule is made, the table is due at the
 // latest time that any may choose.
 func (d *dispatcher) schedulePaced(t *topic) {
 	if w := t.replica.writer; w.pace.Due().IsZero() {
-		d.flushAt(t, time.Now().Add(tablestream.MaxFreshness))
+		d.flushAt(t, time.Now().Add(streamspec.MaxFreshness))
 		d.task.FlushAt(d.pacer.scheduledAt.Add(scheduleInterval))
 	}
 	d.showHeldChanges()
@@ -165,7 +166,7 @@ func (d *dispatcher) renewSchedule(now time.Time) {
 
 		tables = append(tables, t.replica.writer.pace)
 		if name := t.replica.table.name; d.shared != nil {
-			name.Table, _ = tablestream.CutPartName(name.Table)
+			name.Table, _ = streamspec.CutPartName(name.Table)
 			partsOf[name] = append(partsOf[name], t.replica.writer.pace)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A column's clear values are erased by dropping it, which a lake follows by rewriting its files. A column that is set to null
@@ -192,7 +193,7 @@ func (t *storedTable) noteClearVersions(losesValues bool) {
 
 // purgeClearVersions is called when a table has followed a record. Once the table itself has no clear values, it purges the
 // versions that have some. The table counts as resyncing until then, so no command reports success before.
-func (t *replica) purgeClearVersions(ctx context.Context, r *tablestream.Record) error {
+func (t *replica) purgeClearVersions(ctx context.Context, r *streamformat.Record) error {
 	s := &t.table.state
 	if !s.HasClearVersions() {
 		return nil

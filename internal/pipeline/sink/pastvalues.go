@@ -12,6 +12,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/erasure"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // When a rule begins to hide a column, a resync replaces the values of a mirror. But no resync reaches past rows, the rows of a
@@ -24,9 +26,9 @@ import (
 
 // reviewPast is called before a table takes a record. It returns an error while the table has clear values that the record's
 // definition hides, and the user has not chosen to keep them.
-func (t *replica) reviewPast(ctx context.Context, r *tablestream.Record) error {
+func (t *replica) reviewPast(ctx context.Context, r *streamformat.Record) error {
 	d, s := r.Definition, &t.table.state
-	if d == t.reviewed && r.Kind != tablestream.Drop || d.IsProvisional {
+	if d == t.reviewed && r.Kind != streamformat.Drop || d.IsProvisional {
 		return nil
 	}
 
@@ -35,7 +37,7 @@ func (t *replica) reviewPast(ctx context.Context, r *tablestream.Record) error {
 	case len(d.Hidden) == 0 && s.Past == nil:
 	case !t.table.exists && !t.table.isContinued && !mayAdopt: // an adoption may have left an archive
 		s.Past = s.Past.Settled(d.Hidden)
-	case t.cfg.PastValues == tablestream.KeepPastValues:
+	case t.cfg.PastValues == streamspec.KeepPastValues:
 		s.Past = s.Past.Following(d.Hidden).WithClearVersions(false)
 	case !t.waiting.isOfPresentRules(r): // the user may have taken the mask back
 		s.Past = s.Past.Following(d.Hidden)
@@ -58,7 +60,7 @@ func (t *replica) reviewPast(ctx context.Context, r *tablestream.Record) error {
 }
 
 // settlePast erases the clear values that a table and its archives have of the hidden columns of a record.
-func (t *replica) settlePast(ctx context.Context, r *tablestream.Record) error {
+func (t *replica) settlePast(ctx context.Context, r *streamformat.Record) error {
 	d, s := r.Definition, &t.table.state
 	hidden := s.Past.Unsettled(d.Hidden)
 	if len(hidden) == 0 {
@@ -147,9 +149,9 @@ func guessPast(s *tablestate.State, hidden []tablestream.HiddenColumn, hasFollow
 }
 
 // keepsOldRows reports whether the table has rows that no resync will replace after a record.
-func (t *replica) keepsOldRows(r *tablestream.Record) bool {
+func (t *replica) keepsOldRows(r *streamformat.Record) bool {
 	s, d := &t.table.state, r.Definition
-	isDropped := r.Kind == tablestream.Drop && r.MovedTo == ""
+	isDropped := r.Kind == streamformat.Drop && r.MovedTo == ""
 	isNotLoaded := d.IsOnlyCopy && s.Live != nil && s.Live.Epoch == d.Epoch
 	return s.Mode != contract.Mirror || isDropped || isNotLoaded || t.catalog.shared.HasFormerServers(t.table.name)
 }
@@ -246,7 +248,7 @@ func (p pastTable) checkMayErase(h tablestream.HiddenColumn, c erasure.ClearColu
 	if why := p.whyNotErased(h, c.Index); why != "" {
 		return p.cannotErase(column, why)
 	}
-	if p.cfg.PastValues != tablestream.ErasePastValues {
+	if p.cfg.PastValues != streamspec.ErasePastValues {
 		return p.askForChoice(column)
 	}
 	return nil
@@ -308,7 +310,7 @@ func (t *replica) emptyIfChosen(ctx context.Context, h tablestream.HiddenColumn,
 		return err
 	case h.IsAbsent:
 		return t.table.cannotErase(column, "the source lacks that column, so the values may be your own")
-	case t.cfg.PastValues != tablestream.ErasePastValues:
+	case t.cfg.PastValues != streamspec.ErasePastValues:
 		return t.table.askForChoice(column)
 	}
 

@@ -10,13 +10,14 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/erasure"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // A plan says what a task would do with a table. It makes the decisions with the task's own functions, and stops before the
@@ -28,8 +29,8 @@ type planner struct {
 	catalog *catalog
 }
 
-// plan answers [tablescan.OpPlan].
-func (pl *planner) plan(ctx context.Context, r *tablescan.PlanRequest) (map[string]tablescan.PlannedReplica, error) {
+// plan answers [plans.OfSource].
+func (pl *planner) plan(ctx context.Context, r *plans.PlanRequest) (map[string]plans.PlannedReplica, error) {
 	if r == nil {
 		return nil, errors.New("the request has no tables to plan")
 	}
@@ -44,7 +45,7 @@ func (pl *planner) plan(ctx context.Context, r *tablescan.PlanRequest) (map[stri
 	pl.catalog.isPlanning = true
 	defer pl.catalog.forgetPrefetched()
 
-	replicas := map[string]tablescan.PlannedReplica{}
+	replicas := map[string]plans.PlannedReplica{}
 	for _, stream := range r.Streams {
 		if stream.Definition == nil || pl.catalog.ignores(stream.Definition.Name) {
 			continue
@@ -60,12 +61,12 @@ func (pl *planner) plan(ctx context.Context, r *tablescan.PlanRequest) (map[stri
 		}
 		err = cmp.Or(err, pl.designer.CheckCasts(stream.Definition))
 		if errclass.Is(err, errclass.Blocked) {
-			planned.Action, planned.Cause = tablescan.ActionPause, err.Error()
+			planned.Action, planned.Cause = plans.ActionPause, err.Error()
 		} else if err != nil {
-			return nil, fmt.Errorf("%w: table %s: %w", tablescan.ErrNoPlan, stream.Definition.Name, err)
+			return nil, fmt.Errorf("%w: table %s: %w", plans.ErrNoPlan, stream.Definition.Name, err)
 		}
 		if err := pl.planStructure(ctx, &planned, stream); err != nil {
-			return nil, fmt.Errorf("%w: table %s: %w", tablescan.ErrNoPlan, stream.Definition.Name, err)
+			return nil, fmt.Errorf("%w: table %s: %w", plans.ErrNoPlan, stream.Definition.Name, err)
 		}
 		pl.checkDefinition(ctx, &planned, stream)
 		replicas[stream.Topic] = planned
@@ -75,8 +76,8 @@ func (pl *planner) plan(ctx context.Context, r *tablescan.PlanRequest) (map[stri
 
 // planTable returns a *BlockedError if the table would pause, together with as much of its plan as is known.
 func (pl *planner) planTable(
-	ctx context.Context, stream tablescan.PlannedStream, sources []string,
-) (p tablescan.PlannedReplica, err error) {
+	ctx context.Context, stream plans.PlannedStream, sources []string,
+) (p plans.PlannedReplica, err error) {
 	if stream.Definition, err = pl.designer.Customize(stream.Definition); err != nil {
 		return p, err
 	}
@@ -103,15 +104,15 @@ func (pl *planner) planTable(
 	case err != nil:
 		return p, err
 	case former != nil:
-		if err = pl.planChange(former, &p, stream); p.Action == tablescan.ActionKeep {
-			p.Action, p.Cause = tablescan.ActionAlter, "table "+former.name.String()+" is renamed"
+		if err = pl.planChange(former, &p, stream); p.Action == plans.ActionKeep {
+			p.Action, p.Cause = plans.ActionAlter, "table "+former.name.String()+" is renamed"
 		}
 		return p, err
 	case t.mayAttach():
 		err = pl.planAttachment(ctx, t, &p, stream)
 		return p, err
 	case t.isOurs(stream.Topic):
-		if err = pl.planChange(t, &p, stream); err == nil && p.Action == tablescan.ActionResync {
+		if err = pl.planChange(t, &p, stream); err == nil && p.Action == plans.ActionResync {
 			err = pl.planComparison(ctx, t, &p, stream)
 		}
 		if err != nil {
@@ -122,13 +123,13 @@ func (pl *planner) planTable(
 	}
 
 	shape := t.firstShape(d)
-	p.Action, p.Columns = tablescan.ActionCreate, pl.describeColumns(shape, stream.Domain)
+	p.Action, p.Columns = plans.ActionCreate, pl.describeColumns(shape, stream.Domain)
 	pl.planLayout(&p, tablestate.State{}, d.Name, shape)
 	if !t.exists {
 		return p, nil
 	}
 
-	p.Action, p.Cause = tablescan.ActionAdopt, "the rows of the existing table are replaced"
+	p.Action, p.Cause = plans.ActionAdopt, "the rows of the existing table are replaced"
 	if former := t.state; !former.KeepsPastRows() {
 		t.begin(stream.Topic, d.Name)
 		if err := t.adoptCurrentRows(ctx, &former, d); err != nil {
@@ -149,7 +150,7 @@ func (pl *planner) planTable(
 
 // planPrepared returns a *BlockedError if a table that is adopted is a prepared one, and does not fit. Otherwise it adds the
 // columns that a load would empty.
-func (pl *planner) planPrepared(ctx context.Context, t *storedTable, p *tablescan.PlannedReplica, d *tablestream.Definition) error {
+func (pl *planner) planPrepared(ctx context.Context, t *storedTable, p *plans.PlannedReplica, d *tablestream.Definition) error {
 	checker := t.target.PreparedChecker
 	if checker == nil || !t.state.IsPrepared {
 		return nil
@@ -172,9 +173,9 @@ func (pl *planner) planPrepared(ctx context.Context, t *storedTable, p *tablesca
 
 // planPast adds what becomes of the clear values that the past rows of a table have of newly hidden columns. It does not look at
 // archives.
-func (pl *planner) planPast(ctx context.Context, t *storedTable, p *tablescan.PlannedReplica, d *tablestream.Definition) error {
+func (pl *planner) planPast(ctx context.Context, t *storedTable, p *plans.PlannedReplica, d *tablestream.Definition) error {
 	s := &t.state
-	if s.Mode == contract.Mirror || s.Live == nil || t.cfg.PastValues == tablestream.KeepPastValues {
+	if s.Mode == contract.Mirror || s.Live == nil || t.cfg.PastValues == streamspec.KeepPastValues {
 		return nil
 	}
 
@@ -190,8 +191,8 @@ func (pl *planner) planPast(ctx context.Context, t *storedTable, p *tablescan.Pl
 	}
 
 	effect := "past values of " + strings.Join(erased, ", ") + " are erased"
-	if p.Action == tablescan.ActionKeep {
-		p.Action, p.Cause = tablescan.ActionAlter, "the "+effect
+	if p.Action == plans.ActionKeep {
+		p.Action, p.Cause = plans.ActionAlter, "the "+effect
 	} else {
 		p.Cause += ". The " + effect
 	}
@@ -199,7 +200,7 @@ func (pl *planner) planPast(ctx context.Context, t *storedTable, p *tablescan.Pl
 }
 
 // planComparison notes whether the sink would accept a comparison in the place of a table's load.
-func (pl *planner) planComparison(ctx context.Context, t *storedTable, p *tablescan.PlannedReplica, stream tablescan.PlannedStream) error {
+func (pl *planner) planComparison(ctx context.Context, t *storedTable, p *plans.PlannedReplica, stream plans.PlannedStream) error {
 	if !t.state.IsSound() {
 		return nil
 	}
@@ -224,7 +225,7 @@ func (pl *planner) findFormer(ctx context.Context, t *storedTable, d *tablestrea
 }
 
 // planChange fills in the plan of a table that is ours.
-func (pl *planner) planChange(t *storedTable, p *tablescan.PlannedReplica, stream tablescan.PlannedStream) error {
+func (pl *planner) planChange(t *storedTable, p *plans.PlannedReplica, stream plans.PlannedStream) error {
 	d, s := stream.Definition, &t.state
 	if t.isTakenBackBy(d) && stream.LoadReason == "" {
 		s.CancelRebuild()
@@ -249,27 +250,27 @@ func (pl *planner) planChange(t *storedTable, p *tablescan.PlannedReplica, strea
 
 	switch {
 	case live != nil && e.WhyLoad != "":
-		p.Action, p.Cause = tablescan.ActionResync, e.WhyLoad
+		p.Action, p.Cause = plans.ActionResync, e.WhyLoad
 	case s.IsDropped:
-		p.Action, p.Cause = tablescan.ActionResync, "the table is copied again after it was dropped or left out"
+		p.Action, p.Cause = plans.ActionResync, "the table is copied again after it was dropped or left out"
 	case stream.LoadReason != "":
-		p.Action, p.Cause = tablescan.ActionResync, stream.LoadReason
+		p.Action, p.Cause = plans.ActionResync, stream.LoadReason
 	case s.HasLoad():
-		p.Action, p.Cause = tablescan.ActionKeep, "its load goes on"
+		p.Action, p.Cause = plans.ActionKeep, "its load goes on"
 	case s.NeedsLoad || s.NeedsScope() || live == nil:
-		p.Action, p.Cause = tablescan.ActionResync, s.Cause
+		p.Action, p.Cause = plans.ActionResync, s.Cause
 	case planned.WhyRebuilt != "":
-		p.Action, p.Cause = tablescan.ActionResync, planned.WhyRebuilt+". It is filled from the present one"
+		p.Action, p.Cause = plans.ActionResync, planned.WhyRebuilt+". It is filled from the present one"
 	case planned.InPlace != "":
-		p.Action, p.Cause = tablescan.ActionAlter, planned.InPlace
+		p.Action, p.Cause = plans.ActionAlter, planned.InPlace
 	case pl.rebuildsShared(live, e.Next):
-		p.Action, p.Cause = tablescan.ActionResync, "the merged table is rebuilt"
+		p.Action, p.Cause = plans.ActionResync, "the merged table is rebuilt"
 	case len((&contract.Step{From: live.Table(), Table: e.Next.Table()}).Alterations()) > 0:
-		p.Action, p.Cause = tablescan.ActionAlter, "the table gets other columns"
+		p.Action, p.Cause = plans.ActionAlter, "the table gets other columns"
 	case hasOtherLayout:
-		p.Action, p.Cause = tablescan.ActionAlter, "the table gets another layout, for which the target rewrites its own rows"
+		p.Action, p.Cause = plans.ActionAlter, "the table gets another layout, for which the target rewrites its own rows"
 	default:
-		p.Action = tablescan.ActionKeep
+		p.Action = plans.ActionKeep
 	}
 	return nil
 }
@@ -281,9 +282,9 @@ func (pl *planner) rebuildsShared(from, to *shapes.Shape) bool {
 }
 
 // checkDefinition has a [contract.Rebuilder] check the table that a plan would create or change.
-func (pl *planner) checkDefinition(ctx context.Context, p *tablescan.PlannedReplica, stream tablescan.PlannedStream) {
+func (pl *planner) checkDefinition(ctx context.Context, p *plans.PlannedReplica, stream plans.PlannedStream) {
 	rebuilder := pl.wholeTables().Rebuilder
-	if rebuilder == nil || p.Action == tablescan.ActionKeep || p.Action == tablescan.ActionPause {
+	if rebuilder == nil || p.Action == plans.ActionKeep || p.Action == plans.ActionPause {
 		return
 	}
 
@@ -299,7 +300,7 @@ func (pl *planner) checkDefinition(ctx context.Context, p *tablescan.PlannedRepl
 }
 
 // plannedTable returns the table that a load of a stream would fill.
-func (pl *planner) plannedTable(ctx context.Context, stream tablescan.PlannedStream) (*contract.Table, error) {
+func (pl *planner) plannedTable(ctx context.Context, stream plans.PlannedStream) (*contract.Table, error) {
 	d, err := pl.designer.Customize(stream.Definition)
 	if err != nil {
 		return nil, err
@@ -311,7 +312,7 @@ func (pl *planner) plannedTable(ctx context.Context, stream tablescan.PlannedStr
 
 	name := t.name
 	if pl.shared != nil {
-		name.Table, _ = tablestream.CutPartName(name.Table)
+		name.Table, _ = streamspec.CutPartName(name.Table)
 	}
 	encoder, err := t.newEncoder(name, pl.designer.Evolve(t.state.Live, d).Next, false)
 	if err != nil {
@@ -320,9 +321,9 @@ func (pl *planner) plannedTable(ctx context.Context, stream tablescan.PlannedStr
 	return encoder.Table, nil
 }
 
-func (pl *planner) describeColumns(s *shapes.Shape, source table.Domain) (columns []tablescan.ReplicaColumn) {
+func (pl *planner) describeColumns(s *shapes.Shape, source table.Domain) (columns []plans.ReplicaColumn) {
 	for _, stored := range s.Columns {
-		described := tablescan.ReplicaColumn{Name: stored.Name, Type: stored.Native, Role: string(stored.Role)}
+		described := plans.ReplicaColumn{Name: stored.Name, Type: stored.Native, Role: string(stored.Role)}
 		for _, former := range append(slices.Clone(stored.FormerNames), stored.Source) {
 			if former = pl.designer.ColumnName(former); former != stored.Name && pl.cfg.Mode == contract.History {
 				described.FormerNames = append(described.FormerNames, former)
@@ -406,7 +407,7 @@ func (pl *planner) checkIsNotIn(ctx context.Context, t *storedTable, sources []s
 
 // planAttachment fills in the plan of a table that would be attached.
 func (pl *planner) planAttachment(
-	ctx context.Context, t *storedTable, p *tablescan.PlannedReplica, stream tablescan.PlannedStream,
+	ctx context.Context, t *storedTable, p *plans.PlannedReplica, stream plans.PlannedStream,
 ) error {
 	// The source of the way back is still the target of the first pipeline. The cutover will drop the columns which that
 	// pipeline has added, so the plan leaves them out.
@@ -420,7 +421,7 @@ func (pl *planner) planAttachment(
 		})
 	}
 
-	p.Action, p.Cause = tablescan.ActionKeep, "the table gets the changes from the cutover on, without a load"
+	p.Action, p.Cause = plans.ActionKeep, "the table gets the changes from the cutover on, without a load"
 	t.beginWayBack(stream.Topic, d.Name)
 	l, err := t.newEncoder(t.name, pl.designer.Evolve(nil, &d).Next, false)
 	if err != nil {
@@ -430,7 +431,7 @@ func (pl *planner) planAttachment(
 }
 
 // planStructure adds to the plan of a table the types of its full schema, and what the target would leave out of that.
-func (pl *planner) planStructure(ctx context.Context, p *tablescan.PlannedReplica, stream tablescan.PlannedStream) error {
+func (pl *planner) planStructure(ctx context.Context, p *plans.PlannedReplica, stream plans.PlannedStream) error {
 	furnisher := pl.target.Furnisher
 	if stream.Structure == nil || furnisher == nil || !furnisher.WantsFullSchema() {
 		return nil
@@ -470,7 +471,7 @@ func (pl *planner) planStructure(ctx context.Context, p *tablescan.PlannedReplic
 	types, omitted := furnisher.PlanStructure(l.Table, &structure)
 	p.LeftOut = append(structure.Omissions, omitted...)
 	for i, c := range l.Columns {
-		at := slices.IndexFunc(p.Columns, func(planned tablescan.ReplicaColumn) bool { return planned.Source == c.Source })
+		at := slices.IndexFunc(p.Columns, func(planned plans.ReplicaColumn) bool { return planned.Source == c.Source })
 		if at >= 0 && c.Role == "" {
 			p.Columns[at].Type = cmp.Or(types[i], p.Columns[at].Type)
 			p.Columns[at].IsConverted = p.Columns[at].IsConverted && types[i] == ""
@@ -480,7 +481,7 @@ func (pl *planner) planStructure(ctx context.Context, p *tablescan.PlannedReplic
 }
 
 // planLayout adds the layout of a table with some shape to its plan. It reports whether that is another than the state has.
-func (pl *planner) planLayout(p *tablescan.PlannedReplica, s tablestate.State, source contract.Name, next *shapes.Shape) (isEdited bool) {
+func (pl *planner) planLayout(p *plans.PlannedReplica, s tablestate.State, source contract.Name, next *shapes.Shape) (isEdited bool) {
 	before := s.Layout
 	s.ChooseLayout(pl.designer, source)
 

@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // The worker passes the records of each topic as fast as it can read them, so some tables are always ahead of the commits. Their
@@ -48,16 +49,16 @@ type queue struct {
 
 	// needed is the position that the commits so far demand of the table. The table has all their records when reached is at or
 	// after needed.
-	needed, reached tablestream.Position
-	neededBefore    tablestream.Position // what needed was before the commit listedIn
-	passed          tablestream.Position // the highest position that the table was passed; it has to get there again after a rewind
-	taken           tablestream.Position // the table's own position, as far as that counts for transactions.latest
-	history         string               // the topic history of the last record that the table was passed
-	listedIn        int64                // the number of the last commit that has listed the table
-	invalidIn       int64                // the number of the last commit that has listed an Invalid of the table; see isObsolete
-	invalidsUntil   int64                // the number of a commit up to which the table has taken all Invalids since its last rewind
-	isPending       bool                 // the queue is in queueSet.pending
-	firstTaken      *connectapi.Origin   // the first record that the table has taken since the last commit, or nil
+	needed, reached streamformat.Position
+	neededBefore    streamformat.Position // what needed was before the commit listedIn
+	passed          streamformat.Position // the highest position that the table was passed; it has to get there again after a rewind
+	taken           streamformat.Position // the table's own position, as far as that counts for transactions.latest
+	history         string                // the topic history of the last record that the table was passed
+	listedIn        int64                 // the number of the last commit that has listed the table
+	invalidIn       int64                 // the number of the last commit that has listed an Invalid of the table; see isObsolete
+	invalidsUntil   int64                 // the number of a commit up to which the table has taken all Invalids since its last rewind
+	isPending       bool                  // the queue is in queueSet.pending
+	firstTaken      *connectapi.Origin    // the first record that the table has taken since the last commit, or nil
 
 	isMember    bool // it takes part in the next commit of the target
 	isNewMember bool // it joins the others with that commit
@@ -80,9 +81,9 @@ type queue struct {
 }
 
 type queuedRecord struct {
-	*tablestream.Record
+	*streamformat.Record
 	origin connectapi.Origin
-	last   tablestream.Position
+	last   streamformat.Position
 	size   int
 }
 
@@ -105,8 +106,8 @@ func (q *queue) ignore(origin connectapi.Origin, commit int64) {
 }
 
 // later returns the latest of some positions.
-func later(positions ...tablestream.Position) tablestream.Position {
-	return slices.MaxFunc(positions, tablestream.Position.Compare)
+func later(positions ...streamformat.Position) streamformat.Position {
+	return slices.MaxFunc(positions, streamformat.Position.Compare)
 }
 
 func compareQueues(a, b *queue) int { return cmp.Compare(a.partition.Topic, b.partition.Topic) }
@@ -165,9 +166,9 @@ func (qs *queueSet) isObsolete(q *queue) bool {
 
 // emptied returns a record that only moves the offset of its table.
 func (r queuedRecord) emptied() queuedRecord {
-	header := tablestream.Header{Kind: tablestream.Describe, Millis: r.Millis, Commit: r.Commit, HidingID: r.HidingID}
+	header := streamformat.Header{Kind: streamformat.Describe, Millis: r.Millis, Commit: r.Commit, HidingID: r.HidingID}
 	header.SendsOriginals, header.Run = r.SendsOriginals, r.Run
-	r.Record, r.last = &tablestream.Record{Header: header, Definition: r.Definition}, tablestream.Position{}
+	r.Record, r.last = &streamformat.Record{Header: header, Definition: r.Definition}, streamformat.Position{}
 	return r
 }
 
@@ -182,7 +183,7 @@ func (qs *queueSet) isAhead(q *queue) bool {
 	}
 
 	first, limit := r.Position, later(qs.log.position, q.needed)
-	if r.Kind == tablestream.Changes {
+	if r.Kind == streamformat.Changes {
 		for c, err := range r.All() {
 			if err != nil { // this can't happen, since enqueue refuses a damaged record
 				return false
@@ -204,7 +205,7 @@ func (qs *queueSet) of(topic string) *queue {
 // enqueue adds a record to the queue of its table.
 func (x *transactions) enqueue(origin connectapi.Origin, value []byte) error {
 	q := x.queues.of(origin.Topic)
-	r, err := tablestream.Decode(bytes.Clone(value), q.definition)
+	r, err := streamformat.Decode(bytes.Clone(value), q.definition)
 	if err != nil {
 		return err
 	}
@@ -267,7 +268,7 @@ func (x *transactions) noteRewind(t *topic) {
 	q := x.queues.of(t.partition.Topic)
 	x.queues.dequeue(q, 0, len(q.records))
 	q.needed, q.neededBefore = later(q.needed, q.passed), later(q.neededBefore, q.passed)
-	q.reached, q.invalidsUntil, q.cutOff = tablestream.Position{}, 0, nil
+	q.reached, q.invalidsUntil, q.cutOff = streamformat.Position{}, 0, nil
 	x.queues.notePending(q)
 }
 
@@ -298,7 +299,7 @@ type commitQueue struct {
 
 	// These are of the last commit that was begun.
 	number    int64
-	position  tablestream.Position
+	position  streamformat.Position
 	mayRepeat bool
 
 	// missed is the number of the last commit that the task has not seen, because an earlier task has or because the broker has
@@ -313,7 +314,7 @@ type commitQueue struct {
 }
 
 type queuedCommit struct {
-	*tablestream.Commit
+	*streamformat.Commit
 	origin     connectapi.Origin
 	size       int
 	followsGap bool
@@ -321,7 +322,7 @@ type queuedCommit struct {
 
 // enqueueCommit adds a commit, and forgets those that it makes void.
 func (x *transactions) enqueueCommit(origin connectapi.Origin, value []byte) error {
-	c, err := tablestream.DecodeCommit(value)
+	c, err := streamformat.DecodeCommit(value)
 	if err != nil {
 		return err
 	}
@@ -400,7 +401,7 @@ func (qs *queueSet) ofListed(name tablestream.Name) *queue {
 			log.topics = map[tablestream.Name]string{}
 		}
 		if !qs.catalog.ignores(name) {
-			topic = tablestream.TopicOf(strings.TrimSuffix(log.partition.Topic, tablestream.CommitsTopicSuffix), name)
+			topic = streamformat.TopicOf(strings.TrimSuffix(log.partition.Topic, streamformat.CommitsTopicSuffix), name)
 		}
 		log.topics[name] = topic
 	}

@@ -7,10 +7,10 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/columns"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // makeOffer notes which formats the writer of the present commit takes.
@@ -42,8 +42,8 @@ func (s *rangeSession) Offer() load.Offer { return s.offer }
 // addColumns writes the vectors in a message. If the target can't store them unchanged, they are converted to encoded
 // rows, so that their values are replaced and reported in the usual way.
 func (s *rangeSession) addColumns(ctx context.Context, number int64, message []byte) error {
-	b, l := &s.vectors, s.table.encoder
-	if err := b.Decode(message); err != nil {
+	b, l := &s.vectors.Batch, s.table.encoder
+	if err := s.vectors.Decode(message); err != nil {
 		return err
 	}
 
@@ -91,7 +91,7 @@ func (s *rangeSession) ownVectors(rows int) []columns.Vector {
 		}
 	}
 
-	op := []byte{byte(tablestream.Read)}
+	op := []byte{byte(streamformat.Read)}
 	constants := map[contract.Role]int64{
 		contract.RoleTime:       s.began.Millis,
 		contract.RoleDeleted:    0,
@@ -103,7 +103,7 @@ func (s *rangeSession) ownVectors(rows int) []columns.Vector {
 	for i, c := range l.Columns[l.SourceCount():] {
 		v := &s.own.Vectors[i]
 		if c.Role == contract.RoleHash {
-			l.AppendHashes(v, &s.vectors)
+			l.AppendHashes(v, &s.vectors.Batch)
 			continue
 		}
 

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // WriteGroup implements [load.GroupWriter]. The session encodes each range as usual, but a rangeCollector takes the place of
@@ -78,7 +78,7 @@ func (s *rangeSession) collect(ctx context.Context, r load.WholeRange, into *ran
 // rangeCollector is a [contract.RangeWriter] that keeps the rows of one range in a call.
 type rangeCollector struct {
 	contract.Call
-	receipt tablestream.Receipt
+	receipt streamformat.Receipt
 }
 
 func (c *rangeCollector) Add(_ context.Context, _ int64, b *contract.Batch) error {

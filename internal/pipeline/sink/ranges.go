@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A load in ranges (package internal/pipeline/load) has two phases in the sink, Copying and Replaying (package follow).
@@ -25,19 +25,19 @@ import (
 
 // noteForReplay notes whether a record that comes during a round would change the loaded table. If none does, the topic need
 // not be read again.
-func (ld *loader) noteForReplay(r *tablestream.Record) {
+func (ld *loader) noteForReplay(r *streamformat.Record) {
 	s := &ld.table.state
 	if r.Ranges != nil || !s.TakesRanges() || s.Load.HasChanges {
 		return
 	}
 
-	if loaded, _ := s.Loaded(); r.Kind != tablestream.Describe || !loaded.IsFor(r.Definition) {
+	if loaded, _ := s.Loaded(); r.Kind != streamformat.Describe || !loaded.IsFor(r.Definition) {
 		s.EditLoad(func(l *tablestate.RangeLoad) { l.HasChanges = true })
 	}
 }
 
 // beginRanges prepares the table for the writers, who wait for the state that it stores.
-func (ld *loader) beginRanges(ctx context.Context, offset int64, r *tablestream.Record) error {
+func (ld *loader) beginRanges(ctx context.Context, offset int64, r *streamformat.Record) error {
 	// A table that is current keeps taking changes during its load. One server's part of a merged table can't, since it has no
 	// old table of its own.
 	wasCurrent := ld.table.state.IsCurrent() && ld.catalog.shared == nil
@@ -97,7 +97,7 @@ func (w *tableWriter) abandonRanges(cause string) error {
 }
 
 // takeRanges notes that some ranges are stored. If the target has to commit them, their receipt waits in the buffer.
-func (ld *loader) takeRanges(ctx context.Context, mark *tablestream.RangeMark) error {
+func (ld *loader) takeRanges(ctx context.Context, mark *streamformat.RangeMark) error {
 	s, receipt := &ld.table.state, mark.Receipts[ld.cfg.TargetName]
 
 	// A restarted source may publish a range again, always in a mark of its own. Its rows must not be counted or committed
@@ -171,8 +171,8 @@ func (w *tableWriter) commitReceipts(ctx context.Context) error {
 }
 
 // beginReplay ends a round of ranges. If changes have come meanwhile, it returns errRewound, so that they are read again.
-func (ld *loader) beginReplay(ctx context.Context, offset int64, mark *tablestream.RangeMark) error {
-	isLast := mark.Step == tablestream.StepEnd
+func (ld *loader) beginReplay(ctx context.Context, offset int64, mark *streamformat.RangeMark) error {
+	isLast := mark.Step == streamformat.StepEnd
 	if isLast && ld.table.state.Load.Done.Count() != mark.Count {
 		return ld.writer.abandonRanges("the topic lacks some ranges of its load")
 	}

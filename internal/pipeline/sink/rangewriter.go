@@ -8,11 +8,12 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/load/columnmessage"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // rangeSession is the [load.Writer] for a target. It makes rows for the target in the same way as the sink's task does.
@@ -23,9 +24,9 @@ type rangeSession struct {
 	status  *reporter
 	memory  *memory
 
-	rows    [][]byte      // reused for the rows of each batch
-	vectors columns.Batch // as the reader has sent them
-	fitted  columns.Batch // as the target gets them
+	rows    [][]byte              // reused for the rows of each batch
+	vectors columnmessage.Decoder // as the reader has sent them
+	fitted  columns.Batch         // as the target gets them
 
 	// These are for the present commit.
 	table   *storedTable // a copy of the sink's state, used only to encode rows; nil if no commit is open
@@ -33,8 +34,8 @@ type rangeSession struct {
 	ranges  contract.RangeWriter
 	op      contract.Op
 	number  int64 // of the range whose rows are coming, or noRange
-	receipt tablestream.Receipt
-	began   tablestream.Record // has the time for the rows of a history
+	receipt streamformat.Receipt
+	began   streamformat.Record // has the time for the rows of a history
 	offer   load.Offer
 	own     columns.Batch // see ownVectors
 
@@ -84,7 +85,7 @@ func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter 
 	t.state.Originals.Members = nil
 	s.buffer.Reuse(s.memory.spareData)
 	s.buffer.Stamp = t.state.RangeStamp().Text()
-	s.table, s.number, s.receipt, s.op = t, noRange, tablestream.Receipt{Attempt: t.state.Load.Attempt}, contract.Append
+	s.table, s.number, s.receipt, s.op = t, noRange, streamformat.Receipt{Attempt: t.state.Load.Attempt}, contract.Append
 	if l.MayOverlap {
 		s.op = contract.Upsert
 	}
@@ -204,10 +205,10 @@ func (s *rangeSession) EndRange(ctx context.Context, end load.RangeEnd) (wantsMo
 }
 
 // Commit implements [load.Writer].
-func (s *rangeSession) Commit(ctx context.Context) (_ tablestream.Receipt, err error) {
+func (s *rangeSession) Commit(ctx context.Context) (_ streamformat.Receipt, err error) {
 	t := s.table
 	if t == nil {
-		return tablestream.Receipt{}, errNotOpen
+		return streamformat.Receipt{}, errNotOpen
 	}
 	defer s.Discard()
 	if s.receipt.LacksOriginals {

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A mirror that can't follow a definition usually skips its changes until it is loaded. In a [contract.Rebuilder], such as a
@@ -77,7 +78,7 @@ func (t *storedTable) isTakenBackBy(d *tablestream.Definition) bool {
 }
 
 // feedFor returns the feed for the definition of a record.
-func (t *storedTable) feedFor(r *tablestream.Record) *feed {
+func (t *storedTable) feedFor(r *streamformat.Record) *feed {
 	d, live := r.Definition, t.state.Live
 	if t.feed != nil && t.feed.definition == d && t.feed.live == live {
 		return t.feed
@@ -96,7 +97,7 @@ func (t *storedTable) feedFor(r *tablestream.Record) *feed {
 }
 
 // reviewFeed notes what the definition of a record means for a table that is fed. If it takes the edit back, the table follows again.
-func (sc *schemaChanger) reviewFeed(ctx context.Context, r *tablestream.Record) error {
+func (sc *schemaChanger) reviewFeed(ctx context.Context, r *streamformat.Record) error {
 	s := &sc.table.state
 	if !s.CanCancelRebuild() {
 		return nil
@@ -123,7 +124,7 @@ func (sc *schemaChanger) reviewFeed(ctx context.Context, r *tablestream.Record) 
 }
 
 // failRebuild reports whether an error of a step leaves a table with its feed. It then notes the error, which the status shows.
-func (sc *schemaChanger) failRebuild(r *tablestream.Record, err error) bool {
+func (sc *schemaChanger) failRebuild(r *streamformat.Record, err error) bool {
 	isInterrupted := errors.Is(err, errLeft) || errors.Is(err, context.Canceled) || errclass.Is(err, errclass.Away|errclass.Conflict)
 	if !sc.table.state.IsFeeding() || err == nil || isInterrupted {
 		return false
@@ -135,7 +136,7 @@ func (sc *schemaChanger) failRebuild(r *tablestream.Record, err error) bool {
 }
 
 // feed buffers the changes of a record for the old table, if that is fed.
-func (w *tableWriter) feed(ctx context.Context, r *tablestream.Record) error {
+func (w *tableWriter) feed(ctx context.Context, r *streamformat.Record) error {
 	s := &w.table.state
 	if !s.IsFeeding() && !s.FeedsBothTables() {
 		return nil
@@ -170,8 +171,8 @@ func (w *tableWriter) feed(ctx context.Context, r *tablestream.Record) error {
 }
 
 // addChanges adds the changes of a record to a buffer of the old table.
-func (f *feed) addChanges(b *rowbuffer.Builder, r *tablestream.Record) (err error) {
-	b.Takes = func(c *tablestream.Change) bool { return c.Position.Compare(b.State.Feed.Reached) > 0 }
+func (f *feed) addChanges(b *rowbuffer.Builder, r *streamformat.Record) (err error) {
+	b.Takes = func(c *streamformat.Change) bool { return c.Position.Compare(b.State.Feed.Reached) > 0 }
 
 	if f.projection != nil {
 		if r, err = f.projection.Project(r, b.Hidden); err != nil {
@@ -189,7 +190,7 @@ func (f *feed) addChanges(b *rowbuffer.Builder, r *tablestream.Record) (err erro
 }
 
 // fillOldBuffer buffers the changes of a record for the old table, before the staging table takes them.
-func (w *tableWriter) fillOldBuffer(f *feed, r *tablestream.Record) {
+func (w *tableWriter) fillOldBuffer(f *feed, r *streamformat.Record) {
 	if w.oldBuffer == nil {
 		w.oldBuffer = rowbuffer.NewBuffer(f.encoder)
 		w.oldBuffer.Stamp = w.table.nextStamp()
@@ -237,7 +238,7 @@ func (w *tableWriter) writeOldBuffer(ctx context.Context) error {
 
 // reviewLoad is called for the first record of a load. It starts or ends the table's wait for a rebuild, as the definition of the
 // load demands, and reports whether the table declines the load.
-func (ld *loader) reviewLoad(ctx context.Context, r *tablestream.Record) (isDeclined bool, _ error) {
+func (ld *loader) reviewLoad(ctx context.Context, r *streamformat.Record) (isDeclined bool, _ error) {
 	t, s := ld.table, &ld.table.state
 	if s.IsFeeding() {
 		if err := ld.writer.abandonRanges(r.Reason); err != nil {

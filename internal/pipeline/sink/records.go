@@ -4,15 +4,15 @@ import (
 	"context"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // take takes a record of the table's topic.
-func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablestream.Record) error {
+func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *streamformat.Record) error {
 	if err := t.schema.customizeRecord(r); err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *tablest
 		}
 	}
 	t.writer.isDirty = true
-	if r.Kind == tablestream.Describe {
+	if r.Kind == streamformat.Describe {
 		t.writer.noteIdleness(ctx, wasIdle, r.Time())
 	}
 	return t.writer.indexHashes(ctx)
@@ -84,7 +84,7 @@ func (t *replica) progress() follow.State {
 }
 
 // jump moves the table to a record although it lacks records before that one (I3). The table then needs a load.
-func (t *replica) jump(origin connectapi.Origin, r *tablestream.Record) {
+func (t *replica) jump(origin connectapi.Origin, r *streamformat.Record) {
 	s := &t.table.state
 	cause := t.waiting.causeOfJump(origin, s.Offset)
 
@@ -106,7 +106,7 @@ func (t *replica) jump(origin connectapi.Origin, r *tablestream.Record) {
 
 // apply carries out the actions of the state machine for the table's next record. A state that is stored meanwhile still has
 // the offset of this record. So the record comes again after a crash, and the state must make its step a repeat without effect.
-func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record) error {
+func (t *replica) apply(ctx context.Context, offset int64, r *streamformat.Record) error {
 	t.table.state.PassRun(r)
 	t.table.keepName(r)
 	next, actions := t.progress().Next(offset, r)
@@ -154,7 +154,7 @@ func (t *replica) apply(ctx context.Context, offset int64, r *tablestream.Record
 	return nil
 }
 
-func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int64, r *tablestream.Record) error {
+func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int64, r *streamformat.Record) error {
 	switch s := &t.table.state; action.Kind {
 	case follow.NoteGap:
 		s.Position = action.Position
@@ -213,7 +213,7 @@ func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int
 	return nil
 }
 
-func (t *replica) takeDescription(ctx context.Context, r *tablestream.Record) error {
+func (t *replica) takeDescription(ctx context.Context, r *streamformat.Record) error {
 	if err := t.schema.follow(ctx, r); err != nil || r.Definition.IsProvisional {
 		return err
 	}
@@ -227,7 +227,7 @@ func (t *replica) takeDescription(ctx context.Context, r *tablestream.Record) er
 	return t.fullSchema.takeStructure(ctx, r)
 }
 
-func (t *replica) drop(ctx context.Context, r *tablestream.Record, cause string) error {
+func (t *replica) drop(ctx context.Context, r *streamformat.Record, cause string) error {
 	if err := t.writer.abandonRanges(cause); err != nil {
 		return err
 	}
@@ -248,7 +248,7 @@ func (t *replica) drop(ctx context.Context, r *tablestream.Record, cause string)
 }
 
 // takeChanges carries out the action Apply.
-func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, action follow.Action) error {
+func (t *replica) takeChanges(ctx context.Context, r *streamformat.Record, action follow.Action) error {
 	add := (*rowbuffer.Builder).AddChanges
 	mayNameLoadedRow := t.table.state.Mode != contract.History && t.writer.buffer.HasLoadedRows()
 	canSpool := t.target.Spooler != nil
@@ -268,7 +268,7 @@ func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, action
 		return err
 	}
 	if takes := t.table.changeFilter(r.Definition); takes != nil {
-		add = func(b *rowbuffer.Builder, r *tablestream.Record) error {
+		add = func(b *rowbuffer.Builder, r *streamformat.Record) error {
 			b.Takes = takes
 			return b.AddChanges(r)
 		}
@@ -295,7 +295,7 @@ func (t *replica) takeChanges(ctx context.Context, r *tablestream.Record, action
 	return nil
 }
 
-func (t *replica) truncate(ctx context.Context, r *tablestream.Record) error {
+func (t *replica) truncate(ctx context.Context, r *streamformat.Record) error {
 	if err := t.schema.follow(ctx, r); err != nil {
 		return err
 	}
@@ -315,7 +315,7 @@ func (t *replica) truncate(ctx context.Context, r *tablestream.Record) error {
 		t.table.state = next
 	case next.Mode == contract.History:
 		t.table.state = next
-		return t.writer.fill(r, func(b *rowbuffer.Builder, r *tablestream.Record) error { return b.AddTruncation(r, "") })
+		return t.writer.fill(r, func(b *rowbuffer.Builder, r *streamformat.Record) error { return b.AddTruncation(r, "") })
 	default:
 		return t.writer.removeRows(ctx, next)
 	}

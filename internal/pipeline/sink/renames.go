@@ -11,10 +11,10 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Each name of a table has its own topic. A rename ends the records of the former name with a Drop that has MovedTo, and the
@@ -41,19 +41,19 @@ const (
 
 // followsRename reports whether a record is the first in the topic of a new name. Its table needs the records of the former name
 // first.
-func followsRename(origin connectapi.Origin, r *tablestream.Record) bool {
+func followsRename(origin connectapi.Origin, r *streamformat.Record) bool {
 	return origin.Offset == 0 && r.Definition.FormerTopic != ""
 }
 
 // positionOf returns the last position in a record. That of a damaged record does not matter, since its table fails on it.
-func positionOf(r *tablestream.Record) tablestream.Position {
+func positionOf(r *streamformat.Record) streamformat.Position {
 	position, _ := r.LastPosition()
 	return position
 }
 
 // followRename is called before an open table takes a record. It takes the table of a former name over if the record calls for
 // that.
-func (d *dispatcher) followRename(ctx context.Context, t *topic, origin connectapi.Origin, r *tablestream.Record) (err error) {
+func (d *dispatcher) followRename(ctx context.Context, t *topic, origin connectapi.Origin, r *streamformat.Record) (err error) {
 	if r.Definition.FormerTopic == "" {
 		return nil
 	}
@@ -98,13 +98,13 @@ func (t *storedTable) mayHaveFormerTable() bool {
 
 // returnsWith reports whether a record gives a table with past rows its name back before the topic of the other name has taken
 // it over. If the table went on at once, it would lack the changes under that name.
-func (t *storedTable) returnsWith(origin connectapi.Origin, r *tablestream.Record) bool {
+func (t *storedTable) returnsWith(origin connectapi.Origin, r *streamformat.Record) bool {
 	awaitsHandOver := t.stored.MovedTo != "" && t.shared == nil && !t.catalog.ignores(r.Definition.FormerName)
 	return awaitsHandOver && t.stored.KeepsPastRows() && origin.Offset >= t.state.Offset && t.isRenamedBackBy(r)
 }
 
 // isRenamedBackBy reports whether a later record in the topic of a renamed table is of the same table of the source.
-func (t *storedTable) isRenamedBackBy(r *tablestream.Record) bool {
+func (t *storedTable) isRenamedBackBy(r *streamformat.Record) bool {
 	s, d := &t.state, r.Definition
 	isSameTable := d.FormerTopic == s.MovedTo || d.FormerTopic != "" && s.Live != nil && s.Live.Epoch == d.Epoch
 	return isSameTable && positionOf(r).Compare(s.Position) >= 0
@@ -112,9 +112,9 @@ func (t *storedTable) isRenamedBackBy(r *tablestream.Record) bool {
 
 // keepName is called with each record that a table takes. If the table goes on after a rename that it has not followed, its state
 // says so, or the topic of the other name would wait for good.
-func (t *storedTable) keepName(r *tablestream.Record) {
+func (t *storedTable) keepName(r *streamformat.Record) {
 	s := &t.state
-	if s.MovedTo == "" || r.Kind == tablestream.Drop || r.Definition.IsProvisional || s.IsPast(positionOf(r)) {
+	if s.MovedTo == "" || r.Kind == streamformat.Drop || r.Definition.IsProvisional || s.IsPast(positionOf(r)) {
 		return
 	}
 
@@ -137,7 +137,7 @@ const (
 
 // takeOver renames the table of a former name, if that has all changes up to the source's rename. If the former table can't be
 // taken over, it stays, and the new name gets a load.
-func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin, r *tablestream.Record, mayWait bool) error {
+func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin, r *streamformat.Record, mayWait bool) error {
 	d := r.Definition
 
 	// The earlier names are inspected first. A table moves from those to the former name, so it can't be missed in between.
@@ -175,7 +175,7 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 
 // hasEarlierName reports whether the source has renamed a table several times, and its past rows have yet to reach the name
 // before the last rename.
-func (sc *schemaChanger) hasEarlierName(ctx context.Context, origin connectapi.Origin, r *tablestream.Record) (bool, error) {
+func (sc *schemaChanger) hasEarlierName(ctx context.Context, origin connectapi.Origin, r *streamformat.Record) (bool, error) {
 	d := r.Definition
 	if sc.cfg.Mode == contract.Mirror || sc.catalog.ignores(d.FormerName) {
 		return false, nil
@@ -199,7 +199,7 @@ func (sc *schemaChanger) hasEarlierName(ctx context.Context, origin connectapi.O
 }
 
 // decideHandOver returns what a record under a new name does with a table that has the former one.
-func (sc *schemaChanger) decideHandOver(former *storedTable, origin connectapi.Origin, r *tablestream.Record) handOver {
+func (sc *schemaChanger) decideHandOver(former *storedTable, origin connectapi.Origin, r *streamformat.Record) handOver {
 	s, d := &former.state, r.Definition
 	keepsName := sc.catalog.isSameName(former.name, sc.table.name)
 	if !former.isOurs(d.FormerTopic) || s.Live == nil || s.Mode != sc.cfg.Mode {
@@ -246,7 +246,7 @@ func (sc *schemaChanger) decideHandOver(former *storedTable, origin connectapi.O
 
 // renameFormer gives the table of a former name the name and the topic of a record.
 func (sc *schemaChanger) renameFormer(
-	ctx context.Context, former *storedTable, origin connectapi.Origin, r *tablestream.Record, decision handOver,
+	ctx context.Context, former *storedTable, origin connectapi.Origin, r *streamformat.Record, decision handOver,
 ) error {
 	s := former.state
 	if s.TakesRanges() {
@@ -289,7 +289,7 @@ type skippedRename struct {
 
 // skip is called with each record that replica.tables leaves out, or that a user has given up. A rename is stored with the next
 // flush, since the target's transaction may be open now.
-func (d *dispatcher) skip(origin connectapi.Origin, r *tablestream.Record) {
+func (d *dispatcher) skip(origin connectapi.Origin, r *streamformat.Record) {
 	if r.MovedTo == "" || d.skippedRenames[origin.Topic] != nil {
 		return
 	}

@@ -8,8 +8,10 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // The source does not enforce a key that only a rule names. An insert with the key of another row would replace that row in the
@@ -36,7 +38,7 @@ type keyCheck struct {
 }
 
 // noteKeys notes the keys of a record's changes, before those are buffered.
-func (w *tableWriter) noteKeys(r *tablestream.Record) (err error) {
+func (w *tableWriter) noteKeys(r *streamformat.Record) (err error) {
 	s, c := &w.table.state, &w.keys
 	isSettled := s.IsCurrent() && !s.HasLoad() && !s.IsComparing
 	if !r.MayRepeatKeys || !isSettled || s.Mode == contract.History || w.target.Scanner == nil {
@@ -64,9 +66,9 @@ func (w *tableWriter) noteKeys(r *tablestream.Record) (err error) {
 	return nil
 }
 
-func (c *keyCheck) note(change *tablestream.Change, wasChecked bool) {
+func (c *keyCheck) note(change *streamformat.Change, wasChecked bool) {
 	read := c.encoder.Row
-	if change.Op == tablestream.Delete {
+	if change.Op == streamformat.Delete {
 		read = c.encoder.Key
 	}
 	row, err := read(change.Row)
@@ -75,13 +77,13 @@ func (c *keyCheck) note(change *tablestream.Change, wasChecked bool) {
 	}
 
 	key := tablescan.Tuple(row.AppendKey(nil, c.definition.Key))
-	if hasRow, isKnown := c.hasRow[key]; change.Op == tablestream.Insert && !wasChecked {
+	if hasRow, isKnown := c.hasRow[key]; change.Op == streamformat.Insert && !wasChecked {
 		c.isRepeated = c.isRepeated || hasRow
 		if !isKnown {
 			c.inserted[key] = true
 		}
 	}
-	c.hasRow[key] = change.Op != tablestream.Delete
+	c.hasRow[key] = change.Op != streamformat.Delete
 }
 
 // forgetInserts is called when the inserts so far need no check any more.
@@ -97,7 +99,7 @@ func (w *tableWriter) checkKeys(ctx context.Context) error {
 		return nil
 	}
 
-	for keys := range slices.Chunk(slices.Collect(maps.Keys(c.inserted)), tablescan.MaxValues) {
+	for keys := range slices.Chunk(slices.Collect(maps.Keys(c.inserted)), reads.MaxValues) {
 		isTaken, err := w.hasRowWith(ctx, keys)
 		if err != nil {
 			return fmt.Errorf("looking up the keys of new rows: %w", err)
@@ -132,7 +134,7 @@ func (w *tableWriter) hasRowWith(ctx context.Context, keys []tablescan.Tuple) (i
 		columns = append(columns, *deleted)
 	}
 
-	filter, err := new(tablescan.Request).Filter(scanned, &tablescan.Match{Values: keys})
+	filter, err := tablescan.NewFilter(scanned, &tablescan.Match{Values: keys})
 	if err != nil {
 		return false, err
 	}

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // When a data directory is restored from a backup, its topics begin another history, and its source goes back to the position of the
@@ -22,7 +22,7 @@ const causeOfDoubt = "the data directory was restored, and the binlog or WAL has
 	"change, as after a failover"
 
 // enterHistory moves the table to the first record that it gets of another history of its topic.
-func (t *replica) enterHistory(origin connectapi.Origin, r *tablestream.Record) error {
+func (t *replica) enterHistory(origin connectapi.Origin, r *streamformat.Record) error {
 	if err := t.table.awaitApprovalOfRules(origin, r); err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (t *replica) enterHistory(origin connectapi.Origin, r *tablestream.Record) 
 }
 
 // rejoin reports whether the table skips a record of its restored topic. The first record that it does not skip ends its search.
-func (t *replica) rejoin(r *tablestream.Record) (isSkipped bool) {
+func (t *replica) rejoin(r *streamformat.Record) (isSkipped bool) {
 	s := &t.table.state
 	s.NoteRepeat(r)
 
@@ -55,7 +55,7 @@ func (t *replica) rejoin(r *tablestream.Record) (isSkipped bool) {
 	case damage != nil || t.endsSearch(r):
 	case r.Generation != 0:
 		return true
-	case r.Kind == tablestream.Describe:
+	case r.Kind == streamformat.Describe:
 		// The table may have followed later DDL, which does not move its position. Taking this older definition would undo
 		// that.
 		return true
@@ -71,14 +71,14 @@ func (t *replica) rejoin(r *tablestream.Record) (isSkipped bool) {
 	// The table's position belongs to a log that the source no longer follows. It is reset, or the changes that follow would be
 	// skipped as repeats.
 	if !s.Rejoin.HasMet && !isBeyond {
-		s.Position = tablestream.Position{}
+		s.Position = streamformat.Position{}
 	}
 	s.EndRejoin()
 	return false
 }
 
 // endsSearch reports whether the table has to take a record of its restored topic, at whatever position.
-func (t *replica) endsSearch(r *tablestream.Record) bool {
+func (t *replica) endsSearch(r *streamformat.Record) bool {
 	if r.IsCaughtUp || r.FollowsGap || !r.Run.HasLog() {
 		return true
 	}
@@ -91,9 +91,9 @@ func (t *replica) endsSearch(r *tablestream.Record) bool {
 
 // noteRepeatedInvalid asks for a resync if a skipped record is an Invalid. The table may have been resynced for that Invalid before
 // the restore. But the restored source does not know that, and sends no further Invalid until a resync has begun.
-func (t *replica) noteRepeatedInvalid(r *tablestream.Record) {
+func (t *replica) noteRepeatedInvalid(r *streamformat.Record) {
 	switch {
-	case r.Kind != tablestream.Invalid || r.Scope != nil:
+	case r.Kind != streamformat.Invalid || r.Scope != nil:
 	case r.IsRewrite:
 		t.table.state.NeedResync(r.Reason)
 	default:
@@ -102,14 +102,14 @@ func (t *replica) noteRepeatedInvalid(r *tablestream.Record) {
 }
 
 // awaitApprovalOfRules returns an error if a restore may have brought back rules that a user has replaced, which could undo a mask.
-func (t *storedTable) awaitApprovalOfRules(origin connectapi.Origin, r *tablestream.Record) error {
+func (t *storedTable) awaitApprovalOfRules(origin connectapi.Origin, r *streamformat.Record) error {
 	s := &t.state
 	if s.Rules == "" || r.Run.Rules == "" || s.Rules == r.Run.Rules {
 		return nil
 	}
 
 	approval := approvalFor([]byte(origin.Topic + origin.History + r.Run.Rules))
-	if slices.ContainsFunc(t.cfg.Approved, func(a string) bool { return a == approval || tablestream.ParseApprovalOfRules(a) > s.Run }) {
+	if slices.ContainsFunc(t.cfg.Approved, func(a string) bool { return a == approval || streamformat.ParseApprovalOfRules(a) > s.Run }) {
 		return nil
 	}
 	return t.blockUntil(approvalError{

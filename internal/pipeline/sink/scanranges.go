@@ -15,7 +15,7 @@ func (s *scanSession) canScanRanges(enc *rowbuffer.Encoder) bool {
 	return s.target.RangeScanner != nil && tablescan.CanHaveRanges(s.definition) && enc.Casts[s.definition.Key[0]] == nil
 }
 
-// rangeRows serves [tablescan.Client.RangeRows].
+// rangeRows serves [reads.Client.RangeRows].
 func (s *scanSession) rangeRows(ctx context.Context, enc *rowbuffer.Encoder) (int64, error) {
 	if !s.canScanRanges(enc) {
 		return 0, nil

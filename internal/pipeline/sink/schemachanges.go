@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // schemaChanger gives a table the columns of its source, and its name (renames.go).
@@ -33,7 +34,7 @@ type schemaChanger struct {
 }
 
 // follow brings the table to the definition of a record that is no repeat, or makes it wait for a load.
-func (sc *schemaChanger) follow(ctx context.Context, r *tablestream.Record) error {
+func (sc *schemaChanger) follow(ctx context.Context, r *streamformat.Record) error {
 	if err := sc.finishRenames(ctx); err != nil {
 		return err
 	}
@@ -152,7 +153,7 @@ func (t *storedTable) warnOfDepartures(d *tablestream.Definition) {
 
 // alter gives the table the columns of a record. If that is not possible, a mirror waits for a load, and any other table
 // is put aside with its past rows. The buffer must be empty.
-func (sc *schemaChanger) alter(ctx context.Context, r *tablestream.Record) error {
+func (sc *schemaChanger) alter(ctx context.Context, r *streamformat.Record) error {
 	old, d := sc.table.state.Live, r.Definition
 	if sc.designer.IsUpToDate(old, d) {
 		return nil
@@ -286,7 +287,7 @@ func (sc *schemaChanger) archive(ctx context.Context, reason string) error {
 }
 
 // takeLineages calls NoteLineages if a record has a structure.
-func (sc *schemaChanger) takeLineages(r *tablestream.Record) {
+func (sc *schemaChanger) takeLineages(r *streamformat.Record) {
 	if !sc.designer.Converts() {
 		return
 	}
@@ -303,7 +304,7 @@ type customization struct{ received, customized *tablestream.Definition }
 
 // customizeRecord replaces the definition of a record by the result of [shapes.Designer.Customize]. It keeps the last result,
 // since other code compares definitions by their pointers.
-func (sc *schemaChanger) customizeRecord(r *tablestream.Record) error {
+func (sc *schemaChanger) customizeRecord(r *streamformat.Record) error {
 	if last := sc.customization; r.Definition != last.received && r.Definition != last.customized {
 		customized, err := sc.designer.Customize(r.Definition)
 		if err != nil {
@@ -317,7 +318,7 @@ func (sc *schemaChanger) customizeRecord(r *tablestream.Record) error {
 }
 
 // createSuccessor creates a table that continues another, so that it can take changes before its load.
-func (sc *schemaChanger) createSuccessor(ctx context.Context, r *tablestream.Record) error {
+func (sc *schemaChanger) createSuccessor(ctx context.Context, r *streamformat.Record) error {
 	if !sc.table.isContinued || sc.table.exists {
 		return nil
 	}
@@ -328,7 +329,7 @@ func (sc *schemaChanger) createSuccessor(ctx context.Context, r *tablestream.Rec
 }
 
 // createOrStage makes the empty table that a load fills.
-func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.State, r *tablestream.Record) error {
+func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.State, r *streamformat.Record) error {
 	d := r.Definition
 	var shape *shapes.Shape
 	if next.Live == nil || !sc.table.exists {

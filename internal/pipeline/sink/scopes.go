@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A resync with a scope is a load in ranges that replaces only some rows.
@@ -27,7 +28,7 @@ import (
 // rescope takes a record which says that only the rows in a scope differ in the next epoch. That says nothing to a table whose
 // epoch is not the record's former one, so such a table ignores the record. Unless the record is a repeat, the next definition
 // then has an unknown epoch, and the table asks for all rows.
-func (sc *schemaChanger) rescope(ctx context.Context, r *tablestream.Record) error {
+func (sc *schemaChanger) rescope(ctx context.Context, r *streamformat.Record) error {
 	s, d := &sc.table.state, r.Definition
 	if !s.IsFollowing() || s.Current().Epoch == d.Epoch {
 		return nil
@@ -73,7 +74,7 @@ func filterFor(scope *tablestream.Scope, s *shapes.Shape) (*contract.Scope, erro
 }
 
 // changeFilter returns a function that reports whether the table takes a change, or nil if it takes all.
-func (t *storedTable) changeFilter(d *tablestream.Definition) func(*tablestream.Change) bool {
+func (t *storedTable) changeFilter(d *tablestream.Definition) func(*streamformat.Change) bool {
 	s := &t.state
 	if s.Mode != contract.Mirror || s.Stale == nil && s.LoadScope() == nil || !s.IsFollowing() {
 		return nil
@@ -94,7 +95,7 @@ func (t *storedTable) changeFilter(d *tablestream.Definition) func(*tablestream.
 	if isReplay && len(d.Key) > 0 {
 		stale = nil
 	}
-	return func(c *tablestream.Change) bool {
+	return func(c *streamformat.Change) bool {
 		return (stale == nil || !stale.HasChange(d, c)) && (loaded == nil || loaded.HasChange(d, c) == isReplay)
 	}
 }
@@ -104,13 +105,13 @@ func causeOfWhole(cause string, obstacle error) string {
 }
 
 // checkScope makes the table wait for all rows if it can't be resynced within a scope.
-func (ld *loader) checkScope(scope *tablestream.Scope, r *tablestream.Record) {
+func (ld *loader) checkScope(scope *tablestream.Scope, r *streamformat.Record) {
 	if err := ld.obstacleOfScope(scope, r); err != nil {
 		ld.table.state.NeedLoad(causeOfWhole(ld.table.state.Cause, err))
 	}
 }
 
-func (ld *loader) obstacleOfScope(scope *tablestream.Scope, r *tablestream.Record) error {
+func (ld *loader) obstacleOfScope(scope *tablestream.Scope, r *streamformat.Record) error {
 	s := &ld.table.state
 	switch {
 	case !ld.traits.HasScopes, s.Mode == contract.History && ld.target.ScopeScanner == nil:
@@ -144,7 +145,7 @@ func (ld *loader) obstacleOfScope(scope *tablestream.Scope, r *tablestream.Recor
 }
 
 // refusesInvalidDates reports whether the table would have paused at a date such as 2001-02-00 in a column.
-func (ld *loader) refusesInvalidDates(c shapes.Column, r *tablestream.Record) bool {
+func (ld *loader) refusesInvalidDates(c shapes.Column, r *streamformat.Record) bool {
 	keeper := ld.target.OriginalKeeper
 	storesThem := keeper != nil && keeper.FormsOf(ld.table.encoder.Table, c.Column()).Has(tablestream.MySQLValue)
 	return c.IsKey && r.SendsOriginals && !storesThem
@@ -152,7 +153,7 @@ func (ld *loader) refusesInvalidDates(c shapes.Column, r *tablestream.Record) bo
 
 // beginScope prepares the table for the writers of a scope. If the table needs all rows instead, it only stores the load's
 // generation. The writers then find that the load is lost, and the source begins one of all rows.
-func (ld *loader) beginScope(ctx context.Context, offset int64, r *tablestream.Record) error {
+func (ld *loader) beginScope(ctx context.Context, offset int64, r *streamformat.Record) error {
 	s := &ld.table.state
 	if err := ld.writer.abandonRanges(r.Reason); err != nil {
 		return err
@@ -196,7 +197,7 @@ func (ld *loader) beginScope(ctx context.Context, offset int64, r *tablestream.R
 }
 
 // finishScope ends the load of a scope after its replay. Whatever the target refuses here is left to a resync of all rows.
-func (ld *loader) finishScope(ctx context.Context, r *tablestream.Record) error {
+func (ld *loader) finishScope(ctx context.Context, r *streamformat.Record) error {
 	s := &ld.table.state
 	if err := ld.writer.flushRows(ctx); err != nil || !s.IsApplying() {
 		return err
@@ -242,7 +243,7 @@ func (ld *loader) swapScope(ctx context.Context, f *contract.Scope) error {
 }
 
 // deleteVanished adds a delete to a history for each key in the scope that neither the load nor a change has brought again.
-func (ld *loader) deleteVanished(ctx context.Context, f *contract.Scope, r *tablestream.Record) error {
+func (ld *loader) deleteVanished(ctx context.Context, f *contract.Scope, r *streamformat.Record) error {
 	const maxBufferBytes = 4 << 20
 
 	// The search tells loaded rows from older ones by their numbers. So all rows, and the state with the last number, must be
@@ -261,7 +262,7 @@ func (ld *loader) deleteVanished(ctx context.Context, f *contract.Scope, r *tabl
 	}
 
 	return search.EachKey(func(key []byte) error {
-		add := func(b *rowbuffer.Builder, r *tablestream.Record) error { return b.AddVanished(key, r.Millis) }
+		add := func(b *rowbuffer.Builder, r *streamformat.Record) error { return b.AddVanished(key, r.Millis) }
 		if err := ld.writer.fill(r, add); err != nil || ld.writer.counted < maxBufferBytes {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/load"
@@ -30,7 +31,7 @@ func NewSession(cfg contract.Config, target contract.Target) connectapi.Scanner 
 	s.messages.Writer = &s.ranges
 
 	s.router = calls.Router{
-		calls.Reads:   calls.OfReads(s.handle),
+		calls.Reads:   reads.Handler(s.handle).Serve,
 		calls.Loads:   calls.WithoutRows(s.messages.Scan),
 		calls.Objects: calls.WithoutRows(dbobjects.Handler(s.handleObjects).Serve),
 	}
@@ -79,8 +80,8 @@ func (s *scanSession) Close(ctx context.Context) error {
 	return s.target.Close(ctx)
 }
 
-func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tablescan.Output) (result tablescan.Result, err error) {
-	if r.Op == tablescan.OpOpen {
+func (s *scanSession) handle(ctx context.Context, r *reads.Request, out *reads.Output) (result reads.Result, err error) {
+	if r.Op == reads.OpOpen {
 		s.topic = r.Topic
 		if s.definition, err = s.designer.Customize(r.Definition); err != nil {
 			return result, err
@@ -112,7 +113,7 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 	}
 
 	switch r.Op {
-	case tablescan.OpOpen:
+	case reads.OpOpen:
 		if converter := s.target.Converter; converter != nil {
 			if err := converter.NoteNormalForms(ctx, l.Table, columns); err != nil {
 				return result, err
@@ -135,10 +136,10 @@ func (s *scanSession) handle(ctx context.Context, r *tablescan.Request, out *tab
 			result.LeftOut = s.leftOut.Keys()
 		}
 		return result, s.target.Scanner.CheckColumns(ctx, l.Table, l.Columns)
-	case tablescan.OpRangeRows:
+	case reads.OpRangeRows:
 		result.RangeRows, err = s.rangeRows(ctx, l)
 		return result, err
-	case tablescan.OpDigests, tablescan.OpRows:
+	case reads.OpDigests, reads.OpRows:
 		return result, s.scanRows(ctx, storedScan{encoder: l, columns: columns, keys: r.Range}, out)
 	}
 	return result, fmt.Errorf("a sink has no operation %.40q", r.Op)
@@ -170,7 +171,7 @@ func (s *scanSession) findEncoder(ctx context.Context) (*rowbuffer.Encoder, erro
 	return nil, tablescan.ErrMissing
 }
 
-func (s *scanSession) scanRows(ctx context.Context, scan storedScan, out *tablescan.Output) (err error) {
+func (s *scanSession) scanRows(ctx context.Context, scan storedScan, out *reads.Output) (err error) {
 	if scan.filter, err = out.Begin(s.definition); err != nil {
 		return err
 	}

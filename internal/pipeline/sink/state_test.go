@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // plainTarget has only names and types.
@@ -60,7 +61,7 @@ func TestTheStateOfVersion1(t *testing.T) {
 	live := w.designer.Evolve(w.designer.Evolve(nil, define("1:a", "2:b")).Next, define("2:c")).Next
 	want := tablestate.State{
 		Version: 1, Owner: "shop", FormerOwners: []string{"old"}, Mode: contract.SoftDelete, Topic: "shop.table.db.t", History: "h", Offset: 7,
-		Position: tablestream.Position{1, 2, 3}, Barrier: 4, LastID: 5, Live: live, Staged: live, Generation: 6, IsLoading: true,
+		Position: streamformat.Position{1, 2, 3}, Barrier: 4, LastID: 5, Live: live, Staged: live, Generation: 6, IsLoading: true,
 		MayOverlap: true, HasLoaded: true, Rows: 8, ExpectedRows: 9, NeedsLoad: true, IsRejected: true, Cause: "why", IsDropped: true, MovedTo: "to",
 	}
 	want.IsRejected, want.Gap = false, tablestate.Gap{Cause: "why"} // it has skipped changes since the refusal
@@ -80,7 +81,7 @@ func TestTheStateOfVersion1(t *testing.T) {
 		t.Fatal(err)
 	}
 	builder := rowbuffer.Builder{State: &tablestate.State{Mode: contract.SoftDelete}, Encoder: l, Buffer: rowbuffer.NewBuffer(l)}
-	if err := builder.AddBlock(&tablestream.Record{Data: connectapi.AppendInt(nil, 3)}); err != nil {
+	if err := builder.AddBlock(&streamformat.Record{Data: connectapi.AppendInt(nil, 3)}); err != nil {
 		t.Fatal(err)
 	}
 	const hash = "f3bdd041b8c39d80315df4f8ec681fd2" // of the bytes 4, 2 and 6
@@ -98,7 +99,7 @@ func TestTheStateOfVersion2(t *testing.T) {
 	live := plainParts(contract.Config{Mode: contract.Mirror}).designer.Evolve(nil, define("1:a")).Next
 	want := tablestate.State{Version: 2, Owner: "shop", Mode: contract.Mirror, Topic: "shop.table.db.t", Offset: 7, Live: live, Generation: 6}
 	want.Load = &tablestate.RangeLoad{
-		Round: 1, Start: 3, From: tablestream.Position{1, 2, 3}, HasChanges: true, MayOverlap: true,
+		Round: 1, Start: 3, From: streamformat.Position{1, 2, 3}, HasChanges: true, MayOverlap: true,
 		Done: tablestate.RangeSet{Below: 2, Others: []int64{4}}, FirstID: 8, LastID: 9, End: 10, WasOutdated: true,
 	}
 	wantText, _ := json.MarshalIndent(want, "", "  ")
@@ -172,7 +173,7 @@ func TestTheStateOfAnAdoptedTable(t *testing.T) {
 		Version:       2,
 		Owner:         "shop/new/copy",
 		FormerOwners:  []string{"shop/old/copy"},
-		Claim:         tablestate.Claim{Claim: tablestream.Claim{Millis: 1767225600000, Job: "0a1b2c3d4e"}, Adopts: true},
+		Claim:         tablestate.Claim{Claim: streamformat.Claim{Millis: 1767225600000, Job: "0a1b2c3d4e"}, Adopts: true},
 		CreatedMillis: 1767225000000,
 		Mode:          contract.History,
 		Live:          plainParts(contract.Config{Mode: contract.History}).designer.Evolve(nil, d).Next,
@@ -245,7 +246,7 @@ func TestTheStateOfVersion3(t *testing.T) {
 		Live:    plainParts(contract.Config{Mode: contract.History}).designer.Evolve(nil, define("1:a")).Next,
 	}
 	want.Gap, want.ChangeMillis, want.FailedLoads = tablestate.Gap{Cause: "why", FromMillis: 1, UntilMillis: 2}, 2, 1
-	want.Load = &tablestate.RangeLoad{Start: 3, End: 4, Task: 5, KeepsEarly: true, EarlyID: 6, Snapshot: tablestream.Position{7, 8}}
+	want.Load = &tablestate.RangeLoad{Start: 3, End: 4, Task: 5, KeepsEarly: true, EarlyID: 6, Snapshot: streamformat.Position{7, 8}}
 	want.IsWayBack, want.Live.KnowsCounters = true, true
 	want.Live.Columns[0].Conversion = contract.Conversion{To: "timestamptz", Zone: "Asia/Tokyo"}
 	want.Live.Columns[0].Lineage = contract.Lineage{Parents: []tablestream.ColumnName{{Table: contract.Name{Table: "p"}, Column: "id"}}, IsCounted: true}

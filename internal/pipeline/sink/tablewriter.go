@@ -10,12 +10,12 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/pace"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // tableWriter buffers the rows of a table, writes them, and handles those that the target refuses.
@@ -189,18 +189,18 @@ func (w *tableWriter) uncountBuffer() {
 }
 
 // fill adds the rows of a record to the buffer.
-func (w *tableWriter) fill(r *tablestream.Record, add func(*rowbuffer.Builder, *tablestream.Record) error) error {
+func (w *tableWriter) fill(r *streamformat.Record, add func(*rowbuffer.Builder, *streamformat.Record) error) error {
 	return w.fillWith(w.table.encoder, r, add)
 }
 
 // fillWith is like fill. It needs a buffer that is empty or has the rows of an encoder.
-func (w *tableWriter) fillWith(e *rowbuffer.Encoder, r *tablestream.Record, add func(*rowbuffer.Builder, *tablestream.Record) error) error {
+func (w *tableWriter) fillWith(e *rowbuffer.Encoder, r *streamformat.Record, add func(*rowbuffer.Builder, *streamformat.Record) error) error {
 	if w.buffer == nil {
 		w.buffer, w.oldest = rowbuffer.NewBuffer(e), r.Time()
 		w.buffer.Stamp = w.table.nextStamp()
 
 		// A large record is likely to be followed by more, so this buffer gets the task's spare memory.
-		if len(r.Data) >= tablestream.BlockBytes/4 {
+		if len(r.Data) >= streamformat.BlockBytes/4 {
 			w.buffer.Reuse(w.memory.spareData)
 			w.memory.spareData = nil
 		}

@@ -10,11 +10,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/tags"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A tag is made in two steps. First the task commits each table at the record with a moment, and the target notes the
@@ -26,11 +26,11 @@ func isStreaming(s *tablestate.State) bool { return s.Phase() == follow.Streamin
 
 // commitMoment commits the table if a record has a moment. It commits an unchanged table too. A tag expires by the age of its
 // version, so a tag of an old version could expire at once.
-func (w *tableWriter) commitMoment(ctx context.Context, r *tablestream.Record) error {
+func (w *tableWriter) commitMoment(ctx context.Context, r *streamformat.Record) error {
 	if w.target.Tagger == nil || r.Moment == "" {
 		return nil
 	}
-	if !isStreaming(&w.table.state) || tablestream.NamesTarget(r.LoadsFor, w.cfg.TargetName) {
+	if !isStreaming(&w.table.state) || streamformat.NamesTarget(r.LoadsFor, w.cfg.TargetName) {
 		return nil
 	}
 

@@ -9,12 +9,12 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
-// To keep the source's transactions whole, the task follows the source's commits (tablestream.Commit) one by one. Each lists some
+// To keep the source's transactions whole, the task follows the source's commits (streamformat.Commit) one by one. Each lists some
 // tables with a position, and those tables take their records up to there. All other records wait in queues (queues.go). When the
 // listed tables have their records, and the commit is not within a transaction, the task is at a boundary. Only there does it
 // commit to the target, all tables together.
@@ -53,12 +53,12 @@ type transactions struct {
 	queues     queueSet
 	resyncs    wayBackResyncs
 
-	current      *tablestream.Commit  // the last commit that was begun; nil if there is none, or if it is void
-	firstCommit  *connectapi.Origin   // the first commit that the target lacks, or nil
-	storedCommit int64                // the number of the last commit that the target has; 0 if that is not known
-	latest       tablestream.Position // the latest position in the records that members have taken
-	latestCommit int64                // the highest number of a commit in a record that a table has taken
-	touched      []*queue             // the queues whose firstTaken is set
+	current      *streamformat.Commit  // the last commit that was begun; nil if there is none, or if it is void
+	firstCommit  *connectapi.Origin    // the first commit that the target lacks, or nil
+	storedCommit int64                 // the number of the last commit that the target has; 0 if that is not known
+	latest       streamformat.Position // the latest position in the records that members have taken
+	latestCommit int64                 // the highest number of a commit in a record that a table has taken
+	touched      []*queue              // the queues whose firstTaken is set
 	members      []*queue
 	due          time.Time // when the members should be committed
 	hold         *table.Hold
@@ -75,7 +75,7 @@ func (x *transactions) Write(_ context.Context, c *table.Change) error {
 	}
 
 	enqueue := x.enqueue
-	if tablestream.IsCommit(value) {
+	if streamformat.IsCommit(value) {
 		enqueue = x.enqueueCommit
 	}
 	if err := enqueue(origin, value); err != nil {
@@ -257,7 +257,7 @@ func (x *transactions) passDescriptions(ctx context.Context) error {
 			return false
 		}
 		r := q.records[0]
-		return r.Kind == tablestream.Describe && !followsRename(r.origin, r.Record)
+		return r.Kind == streamformat.Describe && !followsRename(r.origin, r.Record)
 	}
 	if x.open != nil || !x.calls.isConcurrent() || !slices.ContainsFunc(x.queues.pending, hasDescription) {
 		return nil
@@ -319,7 +319,7 @@ func (x *transactions) pass(ctx context.Context, q *queue) (hasPassed bool, err 
 // boundary would come. Such a position may have been counted already: the task can first read records that the backup has, and
 // learn of the restore only after those. So latest is computed again then.
 func (x *transactions) noteLatest(q *queue, origin connectapi.Origin) {
-	q.taken = tablestream.Position{}
+	q.taken = streamformat.Position{}
 	if q.isMember {
 		s := &x.dispatcher.topics[origin.Topic].replica.table.state
 		if !connectapi.IsEarlierHistory(s.History, origin.History) && !s.IsRejoining() {
@@ -331,7 +331,7 @@ func (x *transactions) noteLatest(q *queue, origin connectapi.Origin) {
 	isRestored := connectapi.IsEarlierHistory(q.history, origin.History)
 	q.history = origin.History
 	if isRestored {
-		x.latest = tablestream.Position{}
+		x.latest = streamformat.Position{}
 		for _, member := range x.members {
 			x.latest = later(x.latest, member.passed, member.taken)
 		}
@@ -339,7 +339,7 @@ func (x *transactions) noteLatest(q *queue, origin connectapi.Origin) {
 }
 
 // admit decides whether a table takes a record as a member or on its own. It is called when the table is open. x may be nil.
-func (x *transactions) admit(t *topic, r *tablestream.Record) error {
+func (x *transactions) admit(t *topic, r *streamformat.Record) error {
 	s := &t.replica.table.state
 	if x == nil {
 		s.IsJoining = false
@@ -365,7 +365,7 @@ func (x *transactions) admit(t *topic, r *tablestream.Record) error {
 
 	// From the end of a round of ranges on, the old table gets no more changes, so it can't stay consistent with the others.
 	endsRanges := mark != nil && s.TakesRanges() && r.Generation == s.Generation &&
-		(mark.Step == tablestream.StepEnd || mark.Step == tablestream.StepReplay)
+		(mark.Step == streamformat.StepEnd || mark.Step == streamformat.StepReplay)
 	if s.IsJoining && !q.isNewMember || !s.IsCurrent() || endsRanges {
 		q.isApart = true
 	}
@@ -392,9 +392,9 @@ func (x *transactions) admit(t *topic, r *tablestream.Record) error {
 }
 
 // isBetweenTransactions reports whether a record belongs to no transaction of the source, so that its table can store it alone.
-func isBetweenTransactions(r *tablestream.Record) bool {
+func isBetweenTransactions(r *streamformat.Record) bool {
 	switch r.Kind {
-	case tablestream.Describe, tablestream.LoadBegin, tablestream.Block, tablestream.LoadEnd:
+	case streamformat.Describe, streamformat.LoadBegin, streamformat.Block, streamformat.LoadEnd:
 		return true
 	}
 	return false
@@ -412,7 +412,7 @@ func (x *transactions) isMember(t *topic) bool {
 
 func (x *transactions) enlist(q *queue) {
 	if len(x.members) == 0 {
-		x.due, x.latest = time.Now().Add(x.traits.Linger), tablestream.Position{}
+		x.due, x.latest = time.Now().Add(x.traits.Linger), streamformat.Position{}
 	}
 	if !q.isMember {
 		q.isMember, x.members = true, append(x.members, q)
@@ -595,7 +595,7 @@ func (x *transactions) Revoked(ctx context.Context, partitions []connectapi.Topi
 	for _, tp := range partitions {
 		x.leaveTopic(tp)
 		if q := x.queues.byTopic[tp.Topic]; q != nil {
-			q.needed, q.firstTaken = tablestream.Position{}, nil
+			q.needed, q.firstTaken = streamformat.Position{}, nil
 			x.setStage(q, noResync)
 			delete(x.resyncs.announced, q)
 			delete(x.queues.byTopic, tp.Topic)

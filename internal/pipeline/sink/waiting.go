@@ -15,6 +15,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // This file has what happens to changes that the target refuses, and to those that have waited in their topic meanwhile.
@@ -87,10 +89,10 @@ func shellWord(text string) string {
 
 // waitingDecisions is what a user has decided about the records that wait.
 type waitingDecisions struct {
-	skips  map[string]tablestream.Skip // by topic
-	hiding *tablestream.Hiding         // nil unless the rules were edited, or the target adopts tables
+	skips  map[string]streamspec.Skip // by topic
+	hiding *streamspec.Hiding         // nil unless the rules were edited, or the target adopts tables
 
-	exclusions *tablestream.Hiding // hiding without its masks
+	exclusions *streamspec.Hiding // hiding without its masks
 }
 
 func readWaitingDecisions(cfg contract.Config) (decided waitingDecisions, err error) {
@@ -103,8 +105,8 @@ func readWaitingDecisions(cfg contract.Config) (decided waitingDecisions, err er
 		}
 	}
 
-	read(tablestream.SkippedKey, cfg.Skipped, &decided.skips)
-	read(tablestream.HidingKey, cfg.Hiding, &decided.hiding)
+	read(streamspec.SkippedKey, cfg.Skipped, &decided.skips)
+	read(streamspec.HidingKey, cfg.Hiding, &decided.hiding)
 	if decided.hiding != nil {
 		decided.exclusions = withoutMasks(*decided.hiding)
 	}
@@ -118,7 +120,7 @@ func (r waitingDecisions) isSkipped(origin connectapi.Origin) bool {
 }
 
 // isOfPresentRules reports whether the source has made a record with the masks that the sink knows.
-func (r waitingDecisions) isOfPresentRules(record *tablestream.Record) bool {
+func (r waitingDecisions) isOfPresentRules(record *streamformat.Record) bool {
 	return r.hiding == nil && record.HidingID == "" || r.hiding != nil && record.HidingID == r.hiding.ID
 }
 
@@ -136,7 +138,7 @@ func (r waitingDecisions) causeOfJump(origin connectapi.Origin, from int64) stri
 // hideColumns notes in which columns a record has values that the rules have hidden since it was sent. Such values must not
 // reach the target. So the record's changes are written without them, and a load that the record belongs to is void.
 // hideColumns reports whether the table can take the record.
-func (w *tableWriter) hideColumns(r *tablestream.Record) (canTake bool, err error) {
+func (w *tableWriter) hideColumns(r *streamformat.Record) (canTake bool, err error) {
 	const cause = "its rules now hide a column that its waiting changes have"
 	w.hidden = nil
 	if h := w.waiting.hiding; h != nil && r.HidingID != h.ID {
@@ -151,7 +153,7 @@ func (w *tableWriter) hideColumns(r *tablestream.Record) (canTake bool, err erro
 	}
 
 	isOfLoad := r.Generation != 0 // the record belongs to a load or to a comparison
-	if !isOfLoad && r.Kind != tablestream.Changes && !hasFill(r.Definition, w.hidden) {
+	if !isOfLoad && r.Kind != streamformat.Changes && !hasFill(r.Definition, w.hidden) {
 		return true, nil
 	}
 
@@ -161,7 +163,7 @@ func (w *tableWriter) hideColumns(r *tablestream.Record) (canTake bool, err erro
 	w.table.awaitLoad(func() { w.table.state.NeedLoad(cause) })
 	w.table.state.Feed.IsIntact = false
 
-	if w.table.state.Mode == contract.SoftDelete && r.Kind == tablestream.Changes && hasKeyAmong(r.Definition, w.hidden) {
+	if w.table.state.Mode == contract.SoftDelete && r.Kind == streamformat.Changes && hasKeyAmong(r.Definition, w.hidden) {
 		w.table.noteGap("its rules now hide the key of its waiting changes")
 		return false, nil
 	}

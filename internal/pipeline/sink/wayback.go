@@ -6,10 +6,10 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // After a cutover, a pipeline can keep the old database current, so that the application can return to it. The two are equal
@@ -42,7 +42,7 @@ func (t *storedTable) beginWayBack(topic string, source contract.Name) {
 
 // attach lets a table of the way back follow the changes after a description, without a load. If the way back's source has
 // started anew, the table waits for a load again, and is attached again.
-func (sc *schemaChanger) attach(ctx context.Context, r *tablestream.Record) error {
+func (sc *schemaChanger) attach(ctx context.Context, r *streamformat.Record) error {
 	attacher := sc.catalog.attacher()
 	if attacher == nil || !sc.table.state.IsWayBack || sc.table.state.Phase() != follow.AwaitingLoad || !r.IsSettled {
 		return nil
@@ -95,11 +95,11 @@ func (t *storedTable) stopsForLoad() bool {
 //
 // A restarted source may invalidate a table at a position that the table has passed, and leave out the changes that follow. So
 // an Invalid counts even as a repeat, unless a resync has given the table a later epoch.
-func (t *storedTable) checkInStep(r *tablestream.Record) error {
+func (t *storedTable) checkInStep(r *streamformat.Record) error {
 	switch s := &t.state; {
 	case s.Phase() == follow.AwaitingLoad:
 		return &contract.BlockedError{Err: needsResyncError{s.Cause}}
-	case r.Kind == tablestream.Invalid && r.Definition.Epoch == s.Current().Epoch:
+	case r.Kind == streamformat.Invalid && r.Definition.Epoch == s.Current().Epoch:
 		return &contract.BlockedError{Err: needsResyncError{r.Reason}}
 	}
 	return nil

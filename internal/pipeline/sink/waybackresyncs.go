@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Elsewhere, the other tables go on while one is resynced. On the way back that would leave halves of transactions in a
@@ -59,7 +59,7 @@ func (l *announcedLoad) isAfter(s *tablestate.State) bool {
 }
 
 // noteLoad notes a record if it begins a load. The record need not be due.
-func (x *transactions) noteLoad(q *queue, origin connectapi.Origin, r *tablestream.Record) {
+func (x *transactions) noteLoad(q *queue, origin connectapi.Origin, r *streamformat.Record) {
 	isKnown := q.lastLoad != nil && q.lastLoad.origin.History == origin.History && q.lastLoad.origin.Offset >= origin.Offset
 	if !isKnown && follow.BeginsLoadFor(x.cfg.TargetName, r) {
 		q.lastLoad, x.resyncs.announced[q] = &announcedLoad{origin, r.Generation, r.Reason}, true

@@ -1,8 +1,8 @@
 package source
 
 import (
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Package rules decides which columns wait for an approval. This file keeps that in the catalog, shows it in the status, and
@@ -19,7 +19,7 @@ func (set *Streams) noteWaits(t *sourceTable) {
 
 // reportOn returns what the status says about the columns of a stream's members.
 func (set *Streams) reportOn(s *tableStream) string {
-	var report tablestream.ColumnReport
+	var report streamformat.ColumnReport
 	for _, t := range s.members {
 		report.AddWaiting(set.rules.WaitingIn(&t.Table))
 	}
@@ -28,11 +28,11 @@ func (set *Streams) reportOn(s *tableStream) string {
 
 // reportOnDocuments is like reportOn for the tables of some documents. It leaves out the waiting columns that they do not take.
 func (set *Streams) reportOnDocuments(d *joined.Document) string {
-	var report tablestream.ColumnReport
+	var report streamformat.ColumnReport
 	for _, t := range set.tablesOf(d) {
 		for _, c := range set.rules.WaitingIn(&t.Table) {
 			if t.stream.obstacle.cause != "" || d.Spec.Takes(t.Name, c.Name) {
-				report.AddWaiting([]tablestream.WaitingColumn{c})
+				report.AddWaiting([]streamformat.WaitingColumn{c})
 			}
 		}
 	}

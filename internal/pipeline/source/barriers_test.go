@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 func TestABarrierForSomeTablesLeavesTheOthersOut(t *testing.T) {
@@ -14,7 +14,7 @@ func TestABarrierForSomeTablesLeavesTheOthersOut(t *testing.T) {
 		w.expectEqual("orders")
 		w.expectEqual("logs")
 		send := func(barrier int64, topics ...string) {
-			w.signal(tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: barrier, Topics: topics})
+			w.signal(streamformat.Signal{Action: streamformat.ActionBarrier, Barrier: barrier, Topics: topics})
 		}
 		await := func(name string, barrier int64) {
 			w.await(fmt.Sprint("barrier ", barrier, " reaches ", name), func() bool { return w.target.copyOf(name).barrier >= barrier })

@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/cascades"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
@@ -267,7 +268,7 @@ func (cs *Cascades) documentWithID(id cascades.TableID) *joined.Document {
 
 // repairOfDocuments returns the repair for a cascade into documents. It returns nil if the cascade is not into
 // documents, or if its values do not identify them.
-func (cs *Cascades) repairOfDocuments(c *cascades.Cascade) *tablescan.Cascade {
+func (cs *Cascades) repairOfDocuments(c *cascades.Cascade) *reads.Cascade {
 	d := cs.documentWithID(c.Table)
 	if d == nil || d.Plan == nil {
 		return nil
@@ -279,6 +280,6 @@ func (cs *Cascades) repairOfDocuments(c *cascades.Cascade) *tablescan.Cascade {
 		return nil
 	}
 
-	link := tablescan.Link{Topic: d.Topic(), Columns: fields, IgnoresCase: links[0].IgnoresCase}
-	return &tablescan.Cascade{Links: []tablescan.Link{link}, Values: slices.Clone(c.Values)}
+	link := reads.Link{Topic: d.Topic(), Columns: fields, IgnoresCase: links[0].IgnoresCase}
+	return &reads.Cascade{Links: []reads.Link{link}, Values: slices.Clone(c.Values)}
 }

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/cascades"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -33,7 +33,7 @@ func (cs *Cascades) offerDue(now time.Time) {
 func (s *scanSession) HasEnded() bool { return s.hasEnded.Load() }
 
 // nextCascade may return nil, so that the caller learns soon when the task has ended.
-func (s *scanSession) nextCascade(ctx context.Context) (*tablescan.Cascade, error) {
+func (s *scanSession) nextCascade(ctx context.Context) (*reads.Cascade, error) {
 	e := s.engine
 	select {
 	case <-e.Cascades.ready:
@@ -46,7 +46,7 @@ func (s *scanSession) nextCascade(ctx context.Context) (*tablescan.Cascade, erro
 		return nil, ctx.Err()
 	}
 
-	return onTask(ctx, e, atEndOfLog, func(context.Context, Log) (*tablescan.Cascade, error) {
+	return onTask(ctx, e, atEndOfLog, func(context.Context, Log) (*reads.Cascade, error) {
 		c := e.Cascades.due(time.Now())
 		if c == nil {
 			return nil, nil
@@ -62,7 +62,7 @@ func (s *scanSession) nextCascade(ctx context.Context) (*tablescan.Cascade, erro
 	})
 }
 
-func (s *scanSession) endCascade(ctx context.Context, o tablescan.Outcome) (isAwaited bool, _ error) {
+func (s *scanSession) endCascade(ctx context.Context, o reads.Outcome) (isAwaited bool, _ error) {
 	e := s.engine
 	return onTask(ctx, e, atOnce, func(ctx context.Context, _ Log) (bool, error) {
 		hasEnded, err := e.Cascades.End(e.Cascades, s, o, e.state.Barrier) // first, since the loads below need no verification
@@ -84,9 +84,9 @@ func (s *scanSession) endCascade(ctx context.Context, o tablescan.Outcome) (isAw
 func (cs *Cascades) show(missed []string) {
 	status := cs.status
 	if err := cs.Failure(); err == nil {
-		status.Clear(tablestream.CodeCascadeFailed, connectapi.Subject{})
+		status.Clear(streamformat.CodeCascadeFailed, connectapi.Subject{})
 	} else {
-		status.Set(connectapi.Condition{Code: tablestream.CodeCascadeFailed, Severity: connectapi.SeverityWarning, Message: err.Error()})
+		status.Set(connectapi.Condition{Code: streamformat.CodeCascadeFailed, Severity: connectapi.SeverityWarning, Message: err.Error()})
 	}
 
 	for _, topic := range missed {

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Operation is the kind of a change. The zero value means that the kind is unknown.
@@ -51,9 +52,9 @@ type ChangeWriter struct {
 	cascades  *Cascades
 	documents *joined.Set
 
-	activity       tablescan.Activity
-	removed, added tablestream.Change // keep their memory from one change to the next
-	detail         tablestream.Detail
+	activity       cutovers.Writes
+	removed, added streamformat.Change // keep their memory from one change to the next
+	detail         streamformat.Detail
 }
 
 // At sets the position of the following changes and versions: the place of their transaction in the log, and an index that
@@ -63,7 +64,7 @@ func (w *ChangeWriter) At(place load.Place, index uint64, committed time.Time) {
 	out.isInTransaction, out.millis = true, committed.UnixMilli()
 	out.outbox.CommittedAt = committed
 	isOtherLog := out.enterLog(place)
-	out.at = tablestream.Position{out.fileOf(place), 2*place.Offset + 1, slotCount * index}
+	out.at = streamformat.Position{out.fileOf(place), 2*place.Offset + 1, slotCount * index}
 	if isOtherLog {
 		w.streams.invalidateKeyless()
 	}
@@ -90,7 +91,7 @@ func (w *ChangeWriter) Add(c *Change) {
 	case c.Operation == Truncate && t.stream.isMerged:
 		w.streams.rewrite(t, fmt.Sprintf("the shard %s was truncated", t.Name))
 	case c.Operation == Truncate:
-		w.out.send(t.stream, tablestream.Header{Kind: tablestream.Truncate, Position: w.out.position(deleteSlot)}, nil)
+		w.out.send(t.stream, streamformat.Header{Kind: streamformat.Truncate, Position: w.out.position(deleteSlot)}, nil)
 		w.loads.restart(t.stream)
 		w.documents.ReloadThoseOf(t.Name, fmt.Sprintf("table %s was truncated", t.Name))
 		if w.events != nil && !t.stream.isSilent {
@@ -135,14 +136,14 @@ func (w *ChangeWriter) addRowChange(t *sourceTable, c *Change) error {
 		if p.HasKey() {
 			encode, originalsOf = p.AppendKey, w.settings.KeyOriginalsOf
 		}
-		w.removed.Op = tablestream.Delete
+		w.removed.Op = streamformat.Delete
 		w.removed.Row, err = encode(w.removed.Row[:0], cmp.Or(before, after))
 		w.removed.Originals = originalsOf(w.removed.Originals, p, cmp.Or(before, after))
 	}
 	if isThere && err == nil {
-		w.added.Op, w.added.Unavailable = tablestream.Update, p.AppendUnavailable(w.added.Unavailable[:0], after)
+		w.added.Op, w.added.Unavailable = streamformat.Update, p.AppendUnavailable(w.added.Unavailable[:0], after)
 		if c.Operation == Insert || hasNewKey {
-			w.added.Op = tablestream.Insert
+			w.added.Op = streamformat.Insert
 		}
 		w.added.Row, err = p.AppendRow(w.added.Row[:0], after)
 		w.added.Originals = w.settings.OriginalsOf(w.added.Originals, p, after)
@@ -196,7 +197,7 @@ func lacksValues(p *rules.Projection, c *Change, hasNewKey bool) bool {
 }
 
 // checkSize returns an error if the change for a row is too large for a record, and releases its buffers in that case.
-func (w *ChangeWriter) checkSize(c *tablestream.Change, p *rules.Projection, row *rules.Row) error {
+func (w *ChangeWriter) checkSize(c *streamformat.Change, p *rules.Projection, row *rules.Row) error {
 	size := len(c.Row) + len(c.Originals)
 	if size <= w.settings.MaxRowBytes {
 		return nil

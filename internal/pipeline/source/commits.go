@@ -4,11 +4,11 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A sink that keeps transactions whole needs to know which records belong together. So each buffer of records ends with a
-// [tablestream.Commit] that lists their tables. The commit is in the same buffer as the offset. A restart therefore never leaves
+// [streamformat.Commit] that lists their tables. The commit is in the same buffer as the offset. A restart therefore never leaves
 // records behind that no commit lists.
 //
 // Some targets can't alter a table within a transaction. So a commit also ends before each record that does more than change rows,
@@ -19,14 +19,14 @@ type commitWriter struct {
 	out   *streamWriter
 	route *connectapi.Route
 
-	next    tablestream.Commit
+	next    streamformat.Commit
 	indexes map[*tableStream]int // in next.Tables
 	hasRows bool                 // changes were added since the last commit, and may still be pending
 	isOpen  bool                 // the last commit may have been within a transaction
 }
 
 func newCommitWriter(out *streamWriter) *commitWriter {
-	topic := out.settings.Prefix + tablestream.CommitsTopicSuffix
+	topic := out.settings.Prefix + streamformat.CommitsTopicSuffix
 	return &commitWriter{
 		out:     out,
 		route:   &connectapi.Route{Topic: topic, Key: connectapi.OptionalBytesSchema, Value: connectapi.BytesSchema},
@@ -36,7 +36,7 @@ func newCommitWriter(out *streamWriter) *commitWriter {
 }
 
 // noteChange is called for a change that is about to be added to the pending rows of its stream.
-func (c *commitWriter) noteChange(p *pendingRows, at tablestream.Position) {
+func (c *commitWriter) noteChange(p *pendingRows, at streamformat.Position) {
 	if c == nil {
 		return
 	}
@@ -47,11 +47,11 @@ func (c *commitWriter) noteChange(p *pendingRows, at tablestream.Position) {
 	p.last, c.hasRows = at, true
 }
 
-func isSameTransaction(a, b tablestream.Position) bool { return a[0] == b[0] && a[1] == b[1] }
+func isSameTransaction(a, b streamformat.Position) bool { return a[0] == b[0] && a[1] == b[1] }
 
 // list adds a record to the next commit, and returns that commit's number. It returns 0 for joined documents: they are read
 // at other times than their tables change, so they belong to no transaction.
-func (c *commitWriter) list(s *tableStream, last tablestream.Position, losesChanges bool) int64 {
+func (c *commitWriter) list(s *tableStream, last streamformat.Position, losesChanges bool) int64 {
 	if c == nil || s.document != nil {
 		return 0
 	}
@@ -59,7 +59,7 @@ func (c *commitWriter) list(s *tableStream, last tablestream.Position, losesChan
 	index, isListed := c.indexes[s]
 	if !isListed {
 		index, c.indexes[s] = len(c.next.Tables), len(c.next.Tables)
-		c.next.Tables = append(c.next.Tables, tablestream.CommittedTable{Name: s.name})
+		c.next.Tables = append(c.next.Tables, streamformat.CommittedTable{Name: s.name})
 	}
 	listed := &c.next.Tables[index]
 	listed.Position, listed.LosesChanges = last, listed.LosesChanges || losesChanges
@@ -141,7 +141,7 @@ func (c *commitWriter) send(isOpen bool) {
 	c.next.Millis, c.next.MayRepeat = time.Now().UnixMilli(), !c.out.state.isCaughtUp
 	c.out.outbox.Add(c.route, nil, c.next.Append(nil))
 
-	c.next = tablestream.Commit{Number: number + 1, Position: c.next.Position, Tables: c.next.Tables[:0]}
+	c.next = streamformat.Commit{Number: number + 1, Position: c.next.Position, Tables: c.next.Tables[:0]}
 	c.hasRows, c.isOpen = false, isOpen
 	clear(c.indexes)
 }

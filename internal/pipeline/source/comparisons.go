@@ -8,11 +8,12 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // This file serves the worker that resyncs a table by comparing it. The scheduler keeps the comparisons beside its loads.
@@ -48,7 +49,7 @@ func (st *StatusTable) showComparisons() {
 }
 
 // noteWholeRow notes the key of a change in the watches of comparisons, if the change settles it.
-func (s *tableStream) noteWholeRow(c *tablestream.Change) {
+func (s *tableStream) noteWholeRow(c *streamformat.Change) {
 	if len(s.wholeRows) == 0 || len(c.Unavailable) > 0 {
 		return
 	}
@@ -164,7 +165,7 @@ func (s *scanSession) repairOnce(ctx context.Context, r comparisons.Keys, keys [
 	e, settled := s.engine, s.settled
 	outcomes := map[tablescan.Tuple]bool{} // it belongs to the task's goroutine until the last request has returned without an error
 
-	request := &tablescan.Request{Keys: keys, AvoidsLookups: r.AvoidsLookups, Query: tablescan.Query{RowsPerSecond: r.RowsPerSecond}}
+	request := &reads.Request{Keys: keys, AvoidsLookups: r.AvoidsLookups, Query: reads.Query{RowsPerSecond: r.RowsPerSecond}}
 	err := s.readForRepair(ctx, request, func(ctx context.Context, stream *tableStream, unchanged []tablescan.Tuple, rows repairedRows) error {
 		err := s.checkCompared(r.Generation)
 		unchanged = slices.DeleteFunc(unchanged, settled.has)

@@ -6,6 +6,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // watchedTable returns a table that has only a key, and the encoder for its watches.
@@ -29,7 +30,7 @@ func TestNoValueCountsAsUnchangedDuringARepairOrAComparison(t *testing.T) {
 	w := &watch{definition: d, encoder: encoder, hashes: map[uint64]struct{}{}}
 	repaired, compared := &tableStream{definition: d, watches: []*watch{w}}, &tableStream{definition: d, wholeRows: []*watch{w}}
 	namesUnchanged := func(s *tableStream) bool {
-		change := &tablestream.Change{Op: tablestream.Update, Row: row, Unchanged: []int{0}}
+		change := &streamformat.Change{Op: streamformat.Update, Row: row, Unchanged: []int{0}}
 		(&streamWriter{isInTransaction: true}).appendChange(s, change, insertSlot)
 		return len(s.pending.header.Unchanged) > 0
 	}
@@ -50,12 +51,12 @@ func TestOnlyAWholeRowOrADeleteSettlesAKey(t *testing.T) {
 	row, _ := tablescan.EncodeKey(d, key)
 
 	for name, c := range map[string]struct {
-		change    tablestream.Change
+		change    streamformat.Change
 		isSettled bool
 	}{
-		"an update":                          {tablestream.Change{Op: tablestream.Update, Row: row}, true},
-		"a delete":                           {tablestream.Change{Op: tablestream.Delete, Row: row}, true},
-		"an update without its TOAST values": {tablestream.Change{Op: tablestream.Update, Row: row, Unavailable: []int{1}}, false},
+		"an update":                          {streamformat.Change{Op: streamformat.Update, Row: row}, true},
+		"a delete":                           {streamformat.Change{Op: streamformat.Delete, Row: row}, true},
+		"an update without its TOAST values": {streamformat.Change{Op: streamformat.Update, Row: row, Unavailable: []int{1}}, false},
 	} {
 		w := &watch{definition: d, encoder: encoder, hashes: map[uint64]struct{}{}}
 

@@ -2,9 +2,10 @@ package source
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // rowEffect describes what a change of the log does to the rows that pass the filter.
@@ -14,7 +15,7 @@ type rowEffect struct {
 	isBeforeWhole bool
 }
 
-// addWithDetails adds w.removed, w.added or both to a stream, depending on the effect. Each carries a [tablestream.Detail].
+// addWithDetails adds w.removed, w.added or both to a stream, depending on the effect. Each carries a [streamformat.Detail].
 func (w *ChangeWriter) addWithDetails(t *sourceTable, c *Change, e rowEffect) {
 	d := &w.detail
 	if !isSameTransaction(d.Position, w.out.at) {
@@ -26,15 +27,15 @@ func (w *ChangeWriter) addWithDetails(t *sourceTable, c *Change, e rowEffect) {
 		w.added.Row, w.added.Originals = w.added.Row[:0], w.added.Originals[:0]
 	}
 	hasKey := t.projection.HasKey()
-	if hasKey && e.wasThere && e.isBeforeWhole && w.settings.Details == tablestream.OldRowDetails {
+	if hasKey && e.wasThere && e.isBeforeWhole && w.settings.Details == streamspec.OldRowDetails {
 		w.noteOldRow(t.projection, c.Before)
 	}
 
 	isKeylessUpdate := e.removes && e.adds && !hasKey
 	if e.removes {
-		d.Op = tablestream.Delete
+		d.Op = streamformat.Delete
 		if isKeylessUpdate && w.fitsBesideNewRow(w.removed.Row) {
-			d.Op = tablestream.Update
+			d.Op = streamformat.Update
 		}
 		w.out.appendDetailed(t.stream, &w.removed, deleteSlot, d)
 	}
@@ -42,12 +43,12 @@ func (w *ChangeWriter) addWithDetails(t *sourceTable, c *Change, e rowEffect) {
 	switch {
 	case !e.adds:
 		return
-	case isKeylessUpdate && d.Op == tablestream.Update:
+	case isKeylessUpdate && d.Op == streamformat.Update:
 		d.Before = append(d.Before[:0], w.removed.Row...)
 	case e.removes || !e.wasThere:
-		d.Op, d.Before = tablestream.Insert, d.Before[:0]
+		d.Op, d.Before = streamformat.Insert, d.Before[:0]
 	default:
-		d.Op = tablestream.Update
+		d.Op = streamformat.Update
 	}
 	w.out.appendDetailed(t.stream, &w.added, insertSlot, d)
 }
@@ -84,5 +85,5 @@ func firstLoadReason(settings *tableread.Settings, state *State) string {
 	if settings.Details != "" && state.HasBegun {
 		return "the table was added"
 	}
-	return tablestream.FirstLoadReason
+	return streamformat.FirstLoadReason
 }

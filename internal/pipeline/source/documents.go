@@ -14,6 +14,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Joiner reads the tables of joined documents.
@@ -55,7 +57,7 @@ type documentSet struct {
 func (ds *documentSet) open() error {
 	specs := ds.settings.Documents
 	if ds.joiner == nil && len(specs) > 0 {
-		return connectapi.ConfigError(tablestream.DocumentsKey,
+		return connectapi.ConfigError(streamspec.DocumentsKey,
 			errors.New("the connector can't join tables; remove the documents"))
 	}
 
@@ -117,15 +119,15 @@ func (d documentStream) Subject() connectapi.Subject {
 	return connectapi.Subject{Topic: d.s.route.Topic, Table: d.s.name.String()}
 }
 
-func (d documentStream) IsFlowing() bool           { return d.s.isFlowing() }
-func (d documentStream) Obstacle() joined.Obstacle { return d.s.obstacle.forDocuments() }
-func (d documentStream) Failure() joined.Obstacle  { return d.s.failure.forDocuments() }
-func (d documentStream) Fail(cause error)          { d.set.streams.fail(d.s, cause, "") }
-func (d documentStream) Add(c *tablestream.Change) { d.set.out.appendChange(d.s, c, insertSlot) }
-func (d documentStream) KeepLoad(isRedefined bool) { d.set.loads.keep(d.s, isRedefined) }
-func (d documentStream) CancelLoad()               { d.set.loads.cancel(d.s) }
-func (d documentStream) HasQueuedLoad() bool       { return d.s.load.hasJobs() }
-func (d documentStream) OwnBarrier() int64         { return d.s.ownBarrier }
+func (d documentStream) IsFlowing() bool            { return d.s.isFlowing() }
+func (d documentStream) Obstacle() joined.Obstacle  { return d.s.obstacle.forDocuments() }
+func (d documentStream) Failure() joined.Obstacle   { return d.s.failure.forDocuments() }
+func (d documentStream) Fail(cause error)           { d.set.streams.fail(d.s, cause, "") }
+func (d documentStream) Add(c *streamformat.Change) { d.set.out.appendChange(d.s, c, insertSlot) }
+func (d documentStream) KeepLoad(isRedefined bool)  { d.set.loads.keep(d.s, isRedefined) }
+func (d documentStream) CancelLoad()                { d.set.loads.cancel(d.s) }
+func (d documentStream) HasQueuedLoad() bool        { return d.s.load.hasJobs() }
+func (d documentStream) OwnBarrier() int64          { return d.s.ownBarrier }
 
 func (d documentStream) SetObstacle(o joined.Obstacle) {
 	d.set.streams.setObstacle(d.s, obstacle{o.State, o.Cause, o.Statement})
@@ -148,7 +150,7 @@ func (d documentStream) Define(definition *tablestream.Definition, wasSent bool)
 
 func (d documentStream) Invalidate(reason string) {
 	out := d.set.out
-	out.send(d.s, tablestream.Header{Kind: tablestream.Invalid, Position: out.position(invalidSlot), Reason: reason}, nil)
+	out.send(d.s, streamformat.Header{Kind: streamformat.Invalid, Position: out.position(invalidSlot), Reason: reason}, nil)
 }
 
 func (d documentStream) Drop() {
@@ -169,7 +171,7 @@ func (d documentStream) Describe() {
 func (d documentStream) SendOwnBarrier(barrier int64) {
 	d.s.ownBarrier = barrier
 	out := d.set.out
-	out.send(d.s, tablestream.Header{Kind: tablestream.Describe, Position: out.position(describeSlot), Barrier: barrier}, nil)
+	out.send(d.s, streamformat.Header{Kind: streamformat.Describe, Position: out.position(describeSlot), Barrier: barrier}, nil)
 }
 
 // joinedDatabase is the task's own reader as a [joined.Database].
@@ -195,7 +197,7 @@ func (db joinedDatabase) Survey(ctx context.Context) (map[tablestream.Name]joine
 
 		set.hasFloor = true
 		if end.Log == set.state.Log {
-			set.out.floor = tablestream.Position{set.out.fileOf(end), 2 * end.Offset}
+			set.out.floor = streamformat.Position{set.out.fileOf(end), 2 * end.Offset}
 		}
 	}
 

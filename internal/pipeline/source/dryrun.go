@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A pipeline's plan comes from a dry run of its source task. The dry run starts from the offset and the tables that the
@@ -28,9 +29,9 @@ type Inventory struct {
 	Uncaptured []tablestream.Name                  // the tables that the rules or the lists of tables leave out
 	Changes    []tablescan.SourceChange            // that the task would make in the database
 	Domain     table.Domain                        // of the values in its tables
-	Databases  []string                            // see [tablescan.SourcePlan]
+	Databases  []string                            // see [plans.SourcePlan]
 
-	WantsSamples bool // see [tablescan.PlanRequest]
+	WantsSamples bool // see [plans.PlanRequest]
 
 	// PrepareRead is like that of a [Log]. It is nil unless the database can read tables without its stream.
 	PrepareRead func(tableread.Request) (tableread.Func, error)
@@ -118,8 +119,8 @@ func (d *dryRun) addStructures() error {
 	return err
 }
 
-func (d *dryRun) describe() *tablescan.SourcePlan {
-	plan := &tablescan.SourcePlan{Changes: d.inventory.Changes, Databases: d.inventory.Databases}
+func (d *dryRun) describe() *plans.SourcePlan {
+	plan := &plans.SourcePlan{Changes: d.inventory.Changes, Databases: d.inventory.Databases}
 	for _, s := range d.engine.streams.sorted() {
 		if !s.isSilent && !s.isDropped() {
 			plan.Tables = append(plan.Tables, d.describeStream(s))
@@ -127,10 +128,10 @@ func (d *dryRun) describe() *tablescan.SourcePlan {
 	}
 
 	for _, name := range d.inventory.Uncaptured {
-		plan.LeftOut = append(plan.LeftOut, tablescan.LeftOutTable{Name: name.String(), Reason: d.whyUncaptured(name)})
+		plan.LeftOut = append(plan.LeftOut, plans.LeftOutTable{Name: name.String(), Reason: d.whyUncaptured(name)})
 	}
 	for _, o := range d.engine.Omissions.all {
-		plan.LeftOut = append(plan.LeftOut, tablescan.LeftOutTable{Name: o.String(), Reason: o.Reason})
+		plan.LeftOut = append(plan.LeftOut, plans.LeftOutTable{Name: o.String(), Reason: o.Reason})
 	}
 
 	for _, c := range d.engine.status.Conditions() {
@@ -150,11 +151,11 @@ func (d *dryRun) whyUncaptured(name tablestream.Name) string {
 	return reason
 }
 
-func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
-	t := tablescan.PlannedTable{Name: s.name, Problem: s.obstacle.forDocuments().Cause}
+func (d *dryRun) describeStream(s *tableStream) plans.PlannedTable {
+	t := plans.PlannedTable{Name: s.name, Problem: s.obstacle.forDocuments().Cause}
 	t.Topic, t.Definition, t.Domain, t.SlowLoad = s.route.Topic, s.definition, d.inventory.Domain, s.whyRows()
 	t.BaseEpoch = s.base
-	report := tablestream.DecodeColumnReport(s.columns)
+	report := streamformat.DecodeColumnReport(s.columns)
 	t.Hidden, t.Waiting, t.MoreWaiting = s.hidden, report.Waiting, report.MoreWaiting
 	if d.engine.Structures != nil {
 		t.Structure = d.engine.Structures.structureOf(s)
@@ -184,14 +185,14 @@ func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 	}
 
 	for _, c := range cmp.Or(s.definition, &tablestream.Definition{}).Columns {
-		isListed := func(listed tablescan.PlannedColumn) bool {
+		isListed := func(listed plans.PlannedColumn) bool {
 			return cmp.Or(listed.To, listed.Name) == c.Name && listed.Rule != "exclude"
 		}
 		if slices.ContainsFunc(t.Columns, isListed) {
 			continue
 		}
 
-		column := tablescan.PlannedColumn{Name: c.Name}
+		column := plans.PlannedColumn{Name: c.Name}
 		if s.document == nil {
 			column = d.engine.rules.PlanNewColumn(&s.members[0].Table, c)
 		}
@@ -202,9 +203,9 @@ func (d *dryRun) describeStream(s *tableStream) tablescan.PlannedTable {
 }
 
 // addSourceColumns adds those columns of a table that no other table of its stream has.
-func (d *dryRun) addSourceColumns(columns []tablescan.PlannedColumn, t *rules.Table) []tablescan.PlannedColumn {
+func (d *dryRun) addSourceColumns(columns []plans.PlannedColumn, t *rules.Table) []plans.PlannedColumn {
 	for i, c := range t.Columns {
-		if !slices.ContainsFunc(columns, func(listed tablescan.PlannedColumn) bool { return listed.Name == c.Name }) {
+		if !slices.ContainsFunc(columns, func(listed plans.PlannedColumn) bool { return listed.Name == c.Name }) {
 			column := d.engine.rules.PlanColumn(t, i)
 			column.Type = describeType(c.Schema.Schema)
 			columns = append(columns, column)
@@ -259,7 +260,7 @@ const sampledRows = 200
 
 // sampleVectors adds the lengths of the texts in the first rows to each planned table that has vectors. It leaves them out for a
 // source that can't read rows without a task, and for a table that can't be read, since they only serve an estimate.
-func (d *dryRun) sampleVectors(ctx context.Context, plan *tablescan.SourcePlan) {
+func (d *dryRun) sampleVectors(ctx context.Context, plan *plans.SourcePlan) {
 	joiner := d.engine.documents.joiner
 	if joiner == nil {
 		return
@@ -272,7 +273,7 @@ func (d *dryRun) sampleVectors(ctx context.Context, plan *tablescan.SourcePlan) 
 		}
 
 		stream, reader := d.engine.streams.byTopic[t.Topic], tableread.JoinReader{Open: joiner.PrepareJoin()}
-		sample := &tablescan.TextSample{Bytes: make([]int64, len(t.Definition.Vectors))}
+		sample := &plans.TextSample{Bytes: make([]int64, len(t.Definition.Vectors))}
 		if err := sampleTexts(ctx, &reader, stream, sample); err == nil {
 			t.Texts, sample.IsWhole = sample, sample.IsWhole && len(stream.members) <= 1
 		}
@@ -280,7 +281,7 @@ func (d *dryRun) sampleVectors(ctx context.Context, plan *tablescan.SourcePlan) 
 	}
 }
 
-func sampleTexts(ctx context.Context, reader *tableread.JoinReader, s *tableStream, sample *tablescan.TextSample) error {
+func sampleTexts(ctx context.Context, reader *tableread.JoinReader, s *tableStream, sample *plans.TextSample) error {
 	count := func(row []byte) error {
 		in := connectapi.NewReader(row)
 		_, texts, err := s.definition.ReadVectorTexts(&in)
@@ -318,7 +319,7 @@ func sampleTexts(ctx context.Context, reader *tableread.JoinReader, s *tableStre
 }
 
 func readFirstRows(
-	ctx context.Context, reader *tableread.JoinReader, t *documents.Table, sample *tablescan.TextSample,
+	ctx context.Context, reader *tableread.JoinReader, t *documents.Table, sample *plans.TextSample,
 	each func(*rules.Row) error,
 ) error {
 	opened, err := reader.Table(ctx, t)

@@ -13,7 +13,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablesource"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/memorysource"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -84,7 +85,7 @@ func TestAResyncShowsItsReasonAndLoadsOnlyItsTable(t *testing.T) {
 		w.create("items", idKey, 5)
 		w.sync()
 
-		w.signal(tablestream.Signal{Action: tablestream.ActionLoad, Topics: []string{topicOf("orders")}, Reason: "a test"})
+		w.signal(streamformat.Signal{Action: streamformat.ActionLoad, Topics: []string{topicOf("orders")}, Reason: "a test"})
 
 		if cause := w.awaitState("orders", connectapi.TableResyncing); cause != "a test" {
 			w.t.Errorf("the cause is %q", cause)
@@ -186,7 +187,7 @@ func TestAReplacedDatabaseWaitsForAUser(t *testing.T) {
 
 		w.awaitState("orders", connectapi.TablePaused)
 		w.expectLoads("orders", 1)
-		w.signal(tablestream.Signal{Action: tablestream.ActionResume})
+		w.signal(streamformat.Signal{Action: streamformat.ActionResume})
 		w.expectEqual("orders")
 	})
 }
@@ -316,7 +317,7 @@ func (w *world) step(random *rand.Rand, name string, key []string) {
 func TestATaskWithTooManyTablesFailsAndLosesNothing(t *testing.T) {
 	tier.In(t, tier.Oracle)
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, tablestream.InRanges)
+		w := newWorld(t, streamspec.InRanges)
 		w.sync()
 		w.kill()
 		w.db.CreateLike("orders", connectapi.MaxTables)

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 func refuseKeys(format string, args ...any) error {
@@ -98,14 +99,14 @@ func (s *scanSession) replicatedKeys(given []map[string]string) (keys []tablesca
 }
 
 func (s *scanSession) checkKeysAreGone(ctx context.Context, keys []tablescan.Tuple) error {
-	filter, err := new(tablescan.Request).Filter(s.definition, &tablescan.Match{Values: keys})
+	filter, err := tablescan.NewFilter(s.definition, &tablescan.Match{Values: keys})
 	if err != nil {
 		return err
 	}
 
 	exists := map[tablescan.Tuple]bool{}
 	read := tableread.Request{NeedsStreamed: true, Filter: filter}
-	err = s.read(ctx, read, 0, func(_ tablestream.Change, row *tablescan.Row) error {
+	err = s.read(ctx, read, 0, func(_ streamformat.Change, row *tablescan.Row) error {
 		exists[tablescan.Tuple(row.AppendKey(nil, s.definition.Key))] = true
 		return nil
 	})

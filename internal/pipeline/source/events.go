@@ -7,6 +7,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // EventWriter sends each row of a table stream once more, in a format for other consumers than sinks.
@@ -58,7 +59,7 @@ func (w *ChangeWriter) mirrorChange(t *sourceTable, c *Change, removes, adds boo
 	}
 
 	added := Event{Operation: Insert, Origin: c.Origin, Unavailable: w.added.Unavailable}
-	if w.added.Op == tablestream.Update || isKeylessUpdate {
+	if w.added.Op == streamformat.Update || isKeylessUpdate {
 		added.Operation, added.Before = Update, before
 	}
 	return w.mirrorRow(t, added, c.After, w.added.Row)

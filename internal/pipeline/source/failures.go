@@ -6,6 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A stream stops being complete in two ways. If it lacks changes, it is invalidated, and its sinks ask for a load. If it has an
@@ -47,7 +48,7 @@ func (set *Streams) Rewrite(name tablestream.Name, number uint32, reason string)
 }
 
 func (set *Streams) invalidate(t *sourceTable, reason string) {
-	set.sendInvalid(t, tablestream.Header{Reason: reason})
+	set.sendInvalid(t, streamformat.Header{Reason: reason})
 }
 
 func (set *Streams) rewrite(t *sourceTable, reason string) {
@@ -55,11 +56,11 @@ func (set *Streams) rewrite(t *sourceTable, reason string) {
 		set.rescope(t, rescoping{scope: t.wholeShard(), reason: reason})
 		return
 	}
-	set.sendInvalid(t, tablestream.Header{Reason: reason, IsRewrite: true})
+	set.sendInvalid(t, streamformat.Header{Reason: reason, IsRewrite: true})
 }
 
 // sendInvalid sends an Invalid record with the given header, unless an earlier record has already told the sinks as much.
-func (set *Streams) sendInvalid(t *sourceTable, h tablestream.Header) {
+func (set *Streams) sendInvalid(t *sourceTable, h streamformat.Header) {
 	set.cascades.MissChanges(t.Name, 0)
 	set.documents.ReloadThoseOf(t.Name, h.Reason)
 
@@ -69,7 +70,7 @@ func (set *Streams) sendInvalid(t *sourceTable, h tablestream.Header) {
 	}
 
 	s.isInvalid, s.hasGap = !h.IsOptional, !h.IsRewrite
-	h.Kind, h.Position = tablestream.Invalid, set.out.position(invalidSlot)
+	h.Kind, h.Position = streamformat.Invalid, set.out.position(invalidSlot)
 	set.out.send(s, h, nil)
 	set.tables.changeEpoch(t) // a sink may take the record for a repeat
 	set.tables.touch(t)
@@ -88,7 +89,7 @@ func (set *Streams) invalidateKeyless() {
 	for _, t := range set.tables.live() {
 		if t.projection != nil && !t.projection.HasKey() {
 			const reason = "the binlog or WAL of another server is read now, which may repeat changes of a table without a key"
-			set.sendInvalid(t, tablestream.Header{Reason: reason, IsRewrite: true})
+			set.sendInvalid(t, streamformat.Header{Reason: reason, IsRewrite: true})
 		}
 	}
 	set.settle()

@@ -7,6 +7,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A source without a log finds changes by comparing rows with those that it has sent. It compares them as the rules
@@ -49,7 +50,7 @@ func versionOf(d *tablestream.Definition) string {
 }
 
 // Project encodes a row and its key, and reports false if the rules leave the row out.
-func (f *Feed) Project(row *rules.Row, whole, key *tablestream.Change) (isSent bool, err error) {
+func (f *Feed) Project(row *rules.Row, whole, key *streamformat.Change) (isSent bool, err error) {
 	p, settings := f.projection, f.out.settings
 	if matches, err := p.Matches(row); !matches {
 		return false, err
@@ -64,7 +65,7 @@ func (f *Feed) Project(row *rules.Row, whole, key *tablestream.Change) (isSent b
 }
 
 // Send adds a change that Project has encoded. It follows [ChangeWriter.At].
-func (f *Feed) Send(c *tablestream.Change) {
+func (f *Feed) Send(c *streamformat.Change) {
 	f.out.noteActivity(f.table)
 	f.out.out.appendChange(f.table.stream, c, insertSlot)
 }

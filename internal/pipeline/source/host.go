@@ -19,9 +19,9 @@ import (
 // Config connects an [Engine] to its task and its database.
 type Config struct {
 	Settings       *tableread.Settings
-	HidingID       string // see [tablestream.Header]
+	HidingID       string // see [streamformat.Header]
 	SendsCommits   bool   // sinks may keep transactions whole
-	SendsWholeRows bool   // see tablestream.WholeRowsKey
+	SendsWholeRows bool   // see streamspec.WholeRowsKey
 	StaleReason    string // set by a source without a log: why its tables are loaded again
 
 	State    *State // the engine keeps it up to date, and the host stores it with each offset
@@ -121,12 +121,12 @@ type State struct {
 	Era uint32 `json:"era,omitzero"`
 	Log string `json:"log,omitzero"`
 
-	Run int64 `json:"run,omitzero"` // the ID of the last tablestream.Run that has sent a record
+	Run int64 `json:"run,omitzero"` // the ID of the last streamformat.Run that has sent a record
 
 	Barrier      int64 `json:"barrier,omitzero"` // the last one that was sent
 	AskedBarrier int64 `json:"asked_barrier,omitzero"`
 
-	Commit int64 `json:"commit,omitzero"` // the number of the last tablestream.Commit
+	Commit int64 `json:"commit,omitzero"` // the number of the last streamformat.Commit
 
 	Cascades  string `json:"cascades,omitzero"`  // those that are queued, as JSON
 	Documents string `json:"documents,omitzero"` // a storedDocument for each, as JSON

@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // This file has the state machine of a stream's load. Nothing else changes a phase.
@@ -348,8 +349,8 @@ func (l *Loads) begin(s *tableStream, t *sourceTable) (isFirst bool) {
 	s.isInvalid, s.hasGap = false, false
 	l.noteGap(s)
 
-	l.out.send(s, tablestream.Header{
-		Kind:          tablestream.LoadBegin,
+	l.out.send(s, streamformat.Header{
+		Kind:          streamformat.LoadBegin,
 		Position:      l.out.position(describeSlot),
 		Reason:        state.Reason,
 		Generation:    state.Generation,
@@ -363,7 +364,7 @@ func (l *Loads) begin(s *tableStream, t *sourceTable) (isFirst bool) {
 // end is called when a snapshot has sent the rows of all of a stream's tables.
 func (l *Loads) end(s *tableStream) {
 	state := s.load
-	header := tablestream.Header{Kind: tablestream.LoadEnd, Position: l.out.position(describeSlot), Generation: state.Generation}
+	header := streamformat.Header{Kind: streamformat.LoadEnd, Position: l.out.position(describeSlot), Generation: state.Generation}
 	l.out.send(s, header, nil)
 
 	if !s.isSilent {

@@ -3,8 +3,8 @@ package source
 import (
 	"context"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/tags"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // sendMoment handles [tags.SendMoment]. Requests run between two transactions, so in each topic the record follows
@@ -29,7 +29,7 @@ func (s *scanSession) sendMoment(ctx context.Context, moment tags.Moment) (tags.
 				table.Inconsistency = migrationReason + ", which was not verified yet"
 			}
 
-			header := tablestream.Header{Kind: tablestream.Describe, Position: e.out.position(describeSlot), Moment: moment.ID}
+			header := streamformat.Header{Kind: streamformat.Describe, Position: e.out.position(describeSlot), Moment: moment.ID}
 			e.out.send(stream, header, nil)
 			sent.Tables = append(sent.Tables, table)
 			if err := e.outbox.FlushIfFull(ctx); err != nil {

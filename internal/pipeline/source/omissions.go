@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Omission is a table or a column that the rules match, but that the source does not send.
@@ -45,7 +46,7 @@ func (om *Omissions) Show(all []Omission) {
 	}
 	for _, subject := range om.shown {
 		if !slices.Contains(shown, subject) {
-			om.status.Clear(tablestream.CodeNotReplicated, subject)
+			om.status.Clear(streamformat.CodeNotReplicated, subject)
 		}
 	}
 	om.all, om.shown = all, shown
@@ -68,7 +69,7 @@ func describeOmissions(all []Omission) (conditions []connectapi.Condition) {
 			}
 
 			conditions = append(conditions, connectapi.Condition{
-				Code:     tablestream.CodeNotReplicated,
+				Code:     streamformat.CodeNotReplicated,
 				Subject:  connectapi.Subject{Table: first.Table.String(), Column: first.Column},
 				Severity: connectapi.SeverityInfo,
 				Message:  fmt.Sprintf("%s %s not replicated, because %s", names, verb, reason),

@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // HashKeeper is a polled source, which keeps the hashes of the rows that are loaded in ranges. BeginLoad, EndLoad and
@@ -101,15 +102,15 @@ func (r *RangeLoader) describePolling(s *tableStream) *tableread.Polling {
 }
 
 // notePolledMark tells the keeper of the hashes, if there is one, that a load is about to begin or to end.
-func (r *RangeLoader) notePolledMark(s *tableStream, h tablestream.Header) error {
+func (r *RangeLoader) notePolledMark(s *tableStream, h streamformat.Header) error {
 	var tell func(PolledLoad) error
 	switch {
 	case r.loads.hashes == nil:
 		return nil
-	case h.Ranges.Step == tablestream.StepBegin:
+	case h.Ranges.Step == streamformat.StepBegin:
 		tell = r.loads.hashes.BeginLoad
 		s.polled.noteBegin(h.Targets, r.state.AskedBarrier)
-	case h.Ranges.Step == tablestream.StepEnd:
+	case h.Ranges.Step == streamformat.StepEnd:
 		tell = r.loads.hashes.EndLoad
 	default:
 		return nil

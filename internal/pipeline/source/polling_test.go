@@ -12,8 +12,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablesource"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/test/memorysource"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
@@ -25,7 +25,7 @@ func inPolledWorld(t *testing.T, spec pollspec.Spec, test func(*world)) {
 	text, _ := json.Marshal(spec)
 
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, tablestream.InRanges)
+		w := newWorld(t, streamspec.InRanges)
 		w.config[pollspec.Key] = string(text)
 		test(w)
 	})
@@ -36,7 +36,7 @@ var pollingSeeds = flag.Uint64("seeds", 3, "how many seeds the model of polling 
 func TestPolledTablesBecomeEqualAfterRandomCrashes(t *testing.T) {
 	first := testenv.Seed(t)
 	for seed := first; seed < first+*pollingSeeds; seed++ {
-		loads := []string{tablestream.InRanges, tablestream.InRanges, "blocks"}[seed%3]
+		loads := []string{streamspec.InRanges, streamspec.InRanges, "blocks"}[seed%3]
 		t.Run(fmt.Sprint(seed, "-", loads), func(t *testing.T) {
 			inPolledWorld(t, pollspec.Spec{}, func(w *world) {
 				w.config["replica.loads"] = loads
@@ -105,7 +105,7 @@ func TestAPolledLoadThroughATopicBeginsAgainInRanges(t *testing.T) {
 		w.await("half of the rows are read", func() bool { return w.rowsRead() >= 50 })
 
 		w.kill()
-		w.config["replica.loads"] = tablestream.InRanges
+		w.config["replica.loads"] = streamspec.InRanges
 		w.start()
 
 		w.await("the load ends without a request", func() bool { return w.target.copyOf("orders").loads == 1 })

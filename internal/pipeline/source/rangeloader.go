@@ -20,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // RangeLoader is the [Loader] whose rows do not pass the broker. It connects the streams to the scheduler of internal/pipeline/load.
@@ -248,7 +249,7 @@ func (s scheduledStream) HasPassed(p load.Place) (bool, error) {
 	return s.log.HasPassed(p), nil
 }
 
-func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load.Place) {
+func (s scheduledStream) Send(topic string, h streamformat.Header, snapshot *load.Place) {
 	stream := s.streams.byTopic[topic]
 	if s.hashErr == nil {
 		s.hashErr = s.notePolledMark(stream, h)
@@ -259,7 +260,7 @@ func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load
 	h.Position = s.out.position(describeSlot)
 
 	switch h.Ranges.Step {
-	case tablestream.StepBegin, tablestream.StepBeginScope, tablestream.StepCompare:
+	case streamformat.StepBegin, streamformat.StepBeginScope, streamformat.StepCompare:
 		if h.Scope == nil { // it may have been asked for with one
 			s.streams.noteWholeLoad(stream, h.Targets)
 		}
@@ -273,11 +274,11 @@ func (s scheduledStream) Send(topic string, h tablestream.Header, snapshot *load
 				h.IsOptional = false
 			}
 		}
-	case tablestream.StepRanges: // the readers make progress, so earlier failures are over
+	case streamformat.StepRanges: // the readers make progress, so earlier failures are over
 		stream.mismatch = mismatch{digest: stream.mismatch.digest, redefinitions: stream.mismatch.redefinitions}
-	case tablestream.StepEnd:
+	case streamformat.StepEnd:
 		if snapshot != nil {
-			h.Ranges.Snapshot = tablestream.Position{s.out.fileOf(*snapshot), 2 * snapshot.Offset}
+			h.Ranges.Snapshot = streamformat.Position{s.out.fileOf(*snapshot), 2 * snapshot.Offset}
 		}
 	}
 	s.out.send(stream, h, nil)

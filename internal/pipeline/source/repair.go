@@ -12,8 +12,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A repair sends rows again while the stream goes on:
@@ -47,21 +49,21 @@ func (w *watch) has(key tablescan.Tuple) bool {
 	return isNoted || w.hashes == nil
 }
 
-func (w *watch) note(d *tablestream.Definition, c *tablestream.Change) {
+func (w *watch) note(d *tablestream.Definition, c *streamformat.Change) {
 	if !w.tryToNote(d, c) {
 		w.hashes = nil
 	}
 }
 
 // tryToNote notes the key of a change. It reports false if it has no room for that, or can't tell the key.
-func (w *watch) tryToNote(d *tablestream.Definition, c *tablestream.Change) bool {
+func (w *watch) tryToNote(d *tablestream.Definition, c *streamformat.Change) bool {
 	const maxKeys = 1 << 20
 	if d != w.definition || w.hashes == nil || len(w.hashes) >= maxKeys || w.encoder.KeyNeedsOriginals() {
 		return false
 	}
 
 	read := w.encoder.RowWithOriginals
-	if c.Op == tablestream.Delete && len(d.Key) > 0 {
+	if c.Op == streamformat.Delete && len(d.Key) > 0 {
 		read = w.encoder.KeyWithOriginals
 	}
 	row, err := read(c.Row, c.Originals)
@@ -76,7 +78,7 @@ func (w *watch) tryToNote(d *tablestream.Definition, c *tablestream.Change) bool
 }
 
 // noteChange records the key of a change in the stream's watches. With nil, it marks all keys as changed.
-func (s *tableStream) noteChange(c *tablestream.Change) {
+func (s *tableStream) noteChange(c *streamformat.Change) {
 	if len(s.watches) == 0 {
 		return
 	}
@@ -133,7 +135,7 @@ const maxRepairBytes = 32 << 20
 var errRepairTooLarge = errors.New("the rows of a repair take too much memory")
 
 // repair sends the rows with some keys to all targets, and deletes for the keys without one.
-func (s *scanSession) repair(ctx context.Context, r *tablescan.Request) error {
+func (s *scanSession) repair(ctx context.Context, r *reads.Request) error {
 	return s.readForRepair(ctx, r, func(ctx context.Context, stream *tableStream, unchanged []tablescan.Tuple, rows repairedRows) error {
 		e := s.engine
 		e.Cascades.NoteRepaired(e.Cascades, stream.route.Topic, unchanged)
@@ -147,14 +149,14 @@ func (s *scanSession) repair(ctx context.Context, r *tablescan.Request) error {
 }
 
 // repairedRows has an update for each key that has a row.
-type repairedRows map[tablescan.Tuple]tablestream.Change
+type repairedRows map[tablescan.Tuple]streamformat.Change
 
 // repairFunc sends the rows of some keys that have not changed since they were read. It runs on the task's goroutine.
 type repairFunc func(ctx context.Context, stream *tableStream, unchanged []tablescan.Tuple, rows repairedRows) error
 
 // readForRepair reads the rows with the keys of a request, and passes them to send in parts. Repairs take turns, since one would
 // leave a key to the stream for which another has just sent an older row.
-func (s *scanSession) readForRepair(ctx context.Context, r *tablescan.Request, send repairFunc) error {
+func (s *scanSession) readForRepair(ctx context.Context, r *reads.Request, send repairFunc) error {
 	if len(s.definition.Key) == 0 {
 		return tablescan.ErrNoKey
 	}
@@ -176,7 +178,7 @@ func (s *scanSession) readForRepair(ctx context.Context, r *tablescan.Request, s
 	return nil
 }
 
-func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys []tablescan.Tuple, send repairFunc) error {
+func (s *scanSession) repairSome(ctx context.Context, r *reads.Request, keys []tablescan.Tuple, send repairFunc) error {
 	d := s.definition
 	filter, err := r.Filter(d, &tablescan.Match{Values: keys})
 	if err != nil {
@@ -190,12 +192,12 @@ func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys
 
 	rows, size := repairedRows{}, 0
 	read := tableread.Request{NeedsStreamed: true, NeedsOriginals: w.encoder.KeyNeedsOriginals(), Filter: filter}
-	err = s.read(ctx, read, r.RowsPerSecond, func(encoded tablestream.Change, texts *tablescan.Row) error {
+	err = s.read(ctx, read, r.RowsPerSecond, func(encoded streamformat.Change, texts *tablescan.Row) error {
 		if size += len(encoded.Row) + len(encoded.Originals); size > maxRepairBytes && len(rows) > 0 {
 			return errRepairTooLarge
 		}
 
-		update := tablestream.Change{Op: tablestream.Update, Row: bytes.Clone(encoded.Row)}
+		update := streamformat.Change{Op: streamformat.Update, Row: bytes.Clone(encoded.Row)}
 		if s.engine.settings.SendsOriginals {
 			update.Originals = bytes.Clone(encoded.Originals)
 		}
@@ -222,7 +224,7 @@ func (s *scanSession) repairSome(ctx context.Context, r *tablescan.Request, keys
 // addRepair adds an update, or a delete if that has no row. With the generation of a comparison, only its target takes that.
 // It reports false for a key that no row of the source can have, which only a load can remove.
 func (w *ChangeWriter) addRepair(
-	ctx context.Context, s *tableStream, key tablescan.Tuple, change tablestream.Change, generation int64,
+	ctx context.Context, s *tableStream, key tablescan.Tuple, change streamformat.Change, generation int64,
 ) (isAdded bool, _ error) {
 	d := s.definition
 	encodedKey, isValid := tablescan.EncodeKey(d, key)
@@ -235,7 +237,7 @@ func (w *ChangeWriter) addRepair(
 	case change.Row != nil:
 		e.After = connectapi.NewValue(d.RowSchema(), change.Row)
 	case isValid:
-		change, e.Operation, e.Before = tablestream.Change{Op: tablestream.Delete, Row: encodedKey}, Delete, e.Key
+		change, e.Operation, e.Before = streamformat.Change{Op: streamformat.Delete, Row: encodedKey}, Delete, e.Key
 	default:
 		return false, nil
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/jsonfields"
@@ -30,7 +31,7 @@ var errSampleIsFull = errors.New("the sample has enough rows")
 
 // sampleValues sets the Values of the tables that have wide decimals or documents, and warns of the paths that their rows
 // lack, as far as it can read them in time.
-func (d *dryRun) sampleValues(ctx context.Context, plan *tablescan.SourcePlan) {
+func (d *dryRun) sampleValues(ctx context.Context, plan *plans.SourcePlan) {
 	ctx, cancel := context.WithTimeout(ctx, maxSampleTime)
 	defer cancel()
 
@@ -97,7 +98,7 @@ func (d *dryRun) readSample(ctx context.Context, s *sampler) error {
 
 // sampler makes the sample of one table.
 type sampler struct {
-	tablescan.ValueSample
+	plans.ValueSample
 	table      *sourceTable
 	definition *tablestream.Definition
 
@@ -111,7 +112,7 @@ type sampler struct {
 
 func newSampler(t *sourceTable, d *tablestream.Definition) *sampler {
 	s := &sampler{table: t, definition: d}
-	s.Digits = map[string]tablescan.Digits{}
+	s.Digits = map[string]plans.Digits{}
 
 	isCollection := len(t.Columns) == 2 && t.Columns[0].Name == "_id" && t.Columns[1].Name == "document"
 	hasFields := slices.ContainsFunc(d.Columns, func(c tablestream.Column) bool { return c.ExtractedFrom != "" })

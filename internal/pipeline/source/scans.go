@@ -16,17 +16,19 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
 	"github.com/penstockio/penstock/internal/pipeline/calls/migrations"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/calls/tags"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // OpenScanner returns a session in which the worker verifies and repairs tables, and leases ranges.
 func (e *Engine) OpenScanner() connectapi.Scanner {
 	s := &scanSession{engine: e}
-	s.Router = calls.Router{calls.Reads: calls.OfReads(s.handle), calls.Loads: calls.WithoutRows(e.loads.loader.Serve)}
+	s.Router = calls.Router{calls.Reads: reads.Handler(s.handle).Serve, calls.Loads: calls.WithoutRows(e.loads.loader.Serve)}
 	cutovers.ReadActivity.Handle(s.Router, s.readActivity)
 	cutovers.ReadSequences.Handle(s.Router, s.readSequences)
 	tags.SendMoment.Handle(s.Router, s.sendMoment)
@@ -69,43 +71,43 @@ func (s *scanSession) Close(context.Context) error {
 }
 
 func (s *scanSession) handle(
-	ctx context.Context, r *tablescan.Request, out *tablescan.Output,
-) (result tablescan.Result, err error) {
+	ctx context.Context, r *reads.Request, out *reads.Output,
+) (result reads.Result, err error) {
 	switch {
-	case r.Op == tablescan.OpOpen:
+	case r.Op == reads.OpOpen:
 		return s.open(ctx, r.Topic)
-	case r.Op == tablescan.OpNextCascade:
+	case r.Op == reads.OpNextCascade:
 		result.Cascade, err = s.nextCascade(ctx)
 		return result, err
-	case r.Op == tablescan.OpEndCascade:
+	case r.Op == reads.OpEndCascade:
 		result.IsAwaited, err = s.endCascade(ctx, r.Outcome)
 		return result, err
-	case r.Op == tablescan.OpCommitted:
+	case r.Op == reads.OpCommitted:
 		return result, s.noteCommitted(ctx, r.Barriers)
 	case s.definition == nil:
 		return result, errNoTable
 	}
 
 	switch r.Op {
-	case tablescan.OpLimit:
+	case reads.OpLimit:
 		s.limits = r.Limits
-	case tablescan.OpDigests, tablescan.OpRows:
+	case reads.OpDigests, reads.OpRows:
 		result.Exceptions, err = s.sendRows(ctx, r, out)
 		err = s.failForRow(ctx, err)
-	case tablescan.OpFindKey:
+	case reads.OpFindKey:
 		result.Place, err = s.findKey(ctx, r.Range, r.Count)
-	case tablescan.OpWatch:
+	case reads.OpWatch:
 		s.watch.end()
 		s.watch, err = s.beginWatch(ctx)
-	case tablescan.OpChanged:
+	case reads.OpChanged:
 		result.Changed, err = s.findChanged(ctx, r.Keys)
-	case tablescan.OpBarrier:
+	case reads.OpBarrier:
 		result.Barrier, err = s.sendBarrier(ctx, r.Barrier)
-	case tablescan.OpAwaitCascades:
+	case reads.OpAwaitCascades:
 		err = s.awaitCascades(ctx)
-	case tablescan.OpRepair:
+	case reads.OpRepair:
 		err = s.repair(ctx, r)
-	case tablescan.OpLoad:
+	case reads.OpLoad:
 		_, err = onStream(ctx, s, atOnce, func(_ context.Context, _ Log, stream *tableStream) (none struct{}, _ error) {
 			s.engine.loads.repair(stream, load.Request{Targets: r.Targets, Reason: r.Reason})
 			return none, nil
@@ -165,7 +167,7 @@ func onTask[T any](ctx context.Context, e *Engine, when request, work func(conte
 // These are the values for the parameter when of onTask and onStream.
 var atOnce, atEndOfLog = request{}, request{needsEnd: true}
 
-func (s *scanSession) open(ctx context.Context, topic string) (result tablescan.Result, err error) {
+func (s *scanSession) open(ctx context.Context, topic string) (result reads.Result, err error) {
 	s.openTable, s.limits = openTable{topic: topic}, nil
 	s.openTable, err = onStream(ctx, s, atOnce, func(_ context.Context, log Log, stream *tableStream) (openTable, error) {
 		if !log.CanRead() {
@@ -220,19 +222,19 @@ func (e *Engine) openTable(s *tableStream) openTable {
 
 // sendRows writes the requested rows or digests to out. It returns the exceptions that a comparison with the target
 // does not cover.
-func (s *scanSession) sendRows(ctx context.Context, r *tablescan.Request, out *tablescan.Output) ([]tablescan.Exception, error) {
+func (s *scanSession) sendRows(ctx context.Context, r *reads.Request, out *reads.Output) ([]tablescan.Exception, error) {
 	filter, err := out.Begin(s.definition)
 	if err != nil {
 		return nil, err
 	}
 
 	read := tableread.Request{
-		NeedsStreamed:  r.Op == tablescan.OpRows,
+		NeedsStreamed:  r.Op == reads.OpRows,
 		NeedsOriginals: tablescan.HasForms(s.limits),
 		Filter:         filter,
 		Range:          r.Range,
 	}
-	send := func(_ tablestream.Change, row *tablescan.Row) error { return out.Add(row) }
+	send := func(_ streamformat.Change, row *tablescan.Row) error { return out.Add(row) }
 	if err := s.read(ctx, read, r.RowsPerSecond, send); err != nil {
 		return nil, err
 	}
@@ -241,9 +243,9 @@ func (s *scanSession) sendRows(ctx context.Context, r *tablescan.Request, out *t
 
 // read calls each with the replicated rows that pass a filter, both encoded and as texts.
 func (s *scanSession) read(
-	ctx context.Context, read tableread.Request, rowsPerSecond int, each func(tablestream.Change, *tablescan.Row) error,
+	ctx context.Context, read tableread.Request, rowsPerSecond int, each func(streamformat.Change, *tablescan.Row) error,
 ) error {
-	read.ChunkRows = tablescan.ChunkRows(rowsPerSecond)
+	read.ChunkRows = reads.ChunkRows(rowsPerSecond)
 	if s.engine.scheduler.Comparisons.MayBeCompared(s.topic) { // the target has skipped changes, which only this read can bring back
 		read.NeedsStreamed, read.NeedsUnstreamed = true, true
 	}
@@ -256,7 +258,7 @@ func (s *scanSession) read(
 
 	pace := tableread.Throttle{RowsPerSecond: rowsPerSecond, Due: time.Now()}
 	defer pace.Settle(ctx)
-	offer := func(encoded tablestream.Change) error {
+	offer := func(encoded streamformat.Change) error {
 		texts, err := encoder.RowWithOriginals(encoded.Row, encoded.Originals)
 		if err != nil || !read.Filter.Accepts(texts) {
 			return err
@@ -266,11 +268,11 @@ func (s *scanSession) read(
 	if s.plan != nil {
 		return s.readDocuments(ctx, read, func(document []byte, originals tablestream.Originals) error {
 			pace.Wait(ctx)
-			return offer(tablestream.Change{Row: document, Originals: originals})
+			return offer(streamformat.Change{Row: document, Originals: originals})
 		})
 	}
 
-	var encoded tablestream.Change
+	var encoded streamformat.Change
 	for i := range s.members {
 		m := &s.members[i]
 		err := s.readMember(ctx, read, m, func(t *tableread.Layout, row *rules.Row) (err error) {
@@ -352,7 +354,7 @@ func (s *scanSession) sendBarrier(ctx context.Context, lowest int64) (int64, err
 	afterDocuments := request{needsEnd: true, drainedTopic: s.topic}
 	return onStream(ctx, s, afterDocuments, func(ctx context.Context, _ Log, stream *tableStream) (int64, error) {
 		stream.ownBarrier = max(lowest, stream.ownBarrier+1, e.state.AskedBarrier+1)
-		header := tablestream.Header{Kind: tablestream.Describe, Position: e.out.position(describeSlot), IsSettled: true}
+		header := streamformat.Header{Kind: streamformat.Describe, Position: e.out.position(describeSlot), IsSettled: true}
 		header.Barrier = stream.ownBarrier
 		e.out.send(stream, header, nil)
 		return header.Barrier, e.outbox.Flush(ctx)

@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/scopes"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Rows that change without the log saying so give a stream another epoch, for which a sink needs all rows. If the stream knows
@@ -26,7 +27,7 @@ type PartitionChange struct {
 	Reason string // for users
 
 	HasGap     bool // the log lacks inserts, updates or deletes, which a history would have kept
-	IsOptional bool // see [tablestream.Header]
+	IsOptional bool // see [streamformat.Header]
 }
 
 // rescoping is a change of a stream's epoch that concerns only some rows.
@@ -66,7 +67,7 @@ func (set *Streams) RewritePartitions(name tablestream.Name, number uint32, c Pa
 	}
 
 	if scope == nil {
-		set.sendInvalid(t, tablestream.Header{Reason: c.Reason, IsRewrite: !c.HasGap, IsOptional: c.IsOptional})
+		set.sendInvalid(t, streamformat.Header{Reason: c.Reason, IsRewrite: !c.HasGap, IsOptional: c.IsOptional})
 	} else {
 		set.rescope(t, rescoping{scope: scope, reason: c.Reason, hasGap: c.HasGap, isOptional: c.IsOptional})
 	}
@@ -210,8 +211,8 @@ func keepsEncodings(old, next *tablestream.Definition) bool {
 
 // announce tells the sinks in which scope a stream's definition differs from the one before it.
 func (set *Streams) announce(s *tableStream, r *rescoping, before *tablestream.Definition) {
-	set.out.send(s, tablestream.Header{
-		Kind:        tablestream.Invalid,
+	set.out.send(s, streamformat.Header{
+		Kind:        streamformat.Invalid,
 		Position:    set.out.position(invalidSlot),
 		Reason:      r.reason,
 		IsRewrite:   !r.hasGap,

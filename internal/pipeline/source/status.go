@@ -8,10 +8,11 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/pipeline/tablelimit"
 )
 
@@ -203,12 +204,12 @@ func (st *StatusTable) showUnmatchedRules() {
 		tables = append(tables, &t.Table)
 	}
 
-	subject := connectapi.Subject{Setting: tablestream.RulesKey}
+	subject := connectapi.Subject{Setting: streamspec.RulesKey}
 	if err := errors.Join(st.rules.Warnings(tables)...); err == nil {
-		st.status.Clear(tablestream.CodeRuleUnmatched, subject)
+		st.status.Clear(streamformat.CodeRuleUnmatched, subject)
 	} else {
 		st.status.Set(connectapi.Condition{
-			Code:     tablestream.CodeRuleUnmatched,
+			Code:     streamformat.CodeRuleUnmatched,
 			Subject:  subject,
 			Severity: connectapi.SeverityWarning,
 			Message:  fmt.Sprintf("%.1200s. Correct the rules", strings.ReplaceAll(err.Error(), "\n", "; ")),
@@ -221,7 +222,7 @@ func (st *StatusTable) ShowReplacement(reason string) {
 	st.replacement = fmt.Sprintf("the database looks restored or replaced: %.1000s. If it is the right one, resume the "+
 		"pipeline, and all tables are resynced from it", reason)
 	st.status.Set(connectapi.Condition{
-		Code:     tablestream.CodeSourceReplaced,
+		Code:     streamformat.CodeSourceReplaced,
 		Severity: connectapi.SeverityError,
 		Message:  st.replacement,
 	})
@@ -237,6 +238,6 @@ func (st *StatusTable) IsReplacementAccepted() bool { return st.isReplacementAcc
 func (st *StatusTable) endReplacement() {
 	if st.replacement != "" {
 		st.replacement, st.isReplacementAccepted, st.isOutdated = "", false, true
-		st.status.Clear(tablestream.CodeSourceReplaced, connectapi.Subject{})
+		st.status.Clear(streamformat.CodeSourceReplaced, connectapi.Subject{})
 	}
 }

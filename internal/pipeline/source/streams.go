@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/pipeline/tablelimit"
 )
 
@@ -68,11 +69,11 @@ type tableStream struct {
 	document   *joined.Document        // nil unless it has documents, and so no members
 	definition *tablestream.Definition // nil until the columns are known
 	digest     string                  // of the definition
-	hidden     string                  // see tablestream.Header
-	rules      string                  // see tablestream.Run
+	hidden     string                  // see streamformat.Header
+	rules      string                  // see streamformat.Run
 	columns    string                  // see connectapi.TableStatus
-	fieldIDs   string                  // see tablestream.Header
-	base       string                  // the tablestream.Header.BaseEpoch of the definition
+	fieldIDs   string                  // see streamformat.Header
+	base       string                  // the streamformat.Header.BaseEpoch of the definition
 	namesakes  []tablestream.Name      // see tablestream.Definition
 	forms      *nameForms              // see namesakes.go
 	isMerged   bool
@@ -124,7 +125,7 @@ func (s *tableStream) isDropped() bool {
 }
 
 func (set *Streams) topicOf(name tablestream.Name) string {
-	return tablestream.TopicOf(set.settings.Prefix, name)
+	return streamformat.TopicOf(set.settings.Prefix, name)
 }
 
 func (set *Streams) named(name tablestream.Name) *tableStream {
@@ -272,7 +273,7 @@ func (set *Streams) drop(s *tableStream) {
 	s.failure = failure{}
 	s.shardVersions = nil
 
-	set.out.send(s, tablestream.Header{Kind: tablestream.Drop, Position: set.out.position(dropSlot), MovedTo: s.movedTo}, nil)
+	set.out.send(s, streamformat.Header{Kind: streamformat.Drop, Position: set.out.position(dropSlot), MovedTo: s.movedTo}, nil)
 	if s.movedTo != "" || !s.isSent {
 		set.forget(s)
 	}
@@ -288,7 +289,7 @@ func (set *Streams) refresh(s *tableStream) {
 	reason := cmp.Or(problem.cause, set.lossReason, set.staleReason, "the binlog or WAL does not have all rows of the table")
 	rescoped, before := set.findRescoping(s, definition), s.definition
 	if isStale && wasFlowing && (rescoped == nil || problem.cause != "") {
-		header := tablestream.Header{Kind: tablestream.Invalid, Position: set.out.position(invalidSlot), Reason: reason}
+		header := streamformat.Header{Kind: streamformat.Invalid, Position: set.out.position(invalidSlot), Reason: reason}
 		set.out.send(s, header, nil)
 	}
 	isRedefined := set.setDefinition(s, definition, base)
@@ -396,8 +397,8 @@ func (set *Streams) describeChanged(ctx context.Context) error {
 			continue
 		}
 
-		header := tablestream.Header{
-			Kind:     tablestream.Describe,
+		header := streamformat.Header{
+			Kind:     streamformat.Describe,
 			Position: set.out.position(describeSlot),
 			Barrier:  set.state.barrierOf(s),
 		}
@@ -405,7 +406,7 @@ func (set *Streams) describeChanged(ctx context.Context) error {
 			header.Barrier, s.owesBarrier = max(header.Barrier, s.ownBarrier), false
 		}
 		if s.isDropped() {
-			header.Kind = tablestream.Drop
+			header.Kind = streamformat.Drop
 		} else {
 			header.IsSettled = !s.load.hasJobs()
 		}

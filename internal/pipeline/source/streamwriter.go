@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // The position of a record is made of a [load.Place], and of a number that orders the records there:
@@ -44,16 +45,16 @@ type streamWriter struct {
 
 	hidingID   string
 	structures interface {
-		dataFor(s *tableStream, h *tablestream.Header, data []byte) []byte
+		dataFor(s *tableStream, h *streamformat.Header, data []byte) []byte
 	}
 
 	isInTransaction bool
-	at              tablestream.Position // of the present change, without its slot
-	millis          int64                // when that was committed
-	clock           int64                // see nextTime
+	at              streamformat.Position // of the present change, without its slot
+	millis          int64                 // when that was committed
+	clock           int64                 // see nextTime
 
-	run        tablestream.Run // without the rules
-	resumption tablestream.Resumption
+	run        streamformat.Run // without the rules
+	resumption streamformat.Resumption
 
 	commits *commitWriter // nil unless a sink keeps transactions whole
 
@@ -63,16 +64,16 @@ type streamWriter struct {
 
 	// floor is at or after all that earlier tasks have sent. Documents are not repeated exactly when the log is read again, so
 	// their records must not be taken for repeats.
-	floor tablestream.Position
+	floor streamformat.Position
 }
 
 // pendingRows are the changes, or the rows of a load, that the next record of a stream will have.
 type pendingRows struct {
-	header tablestream.Header
+	header streamformat.Header
 	data   []byte
 
 	// These are for commits. The first earlierBytes of data are of earlier transactions than the last change.
-	last, earlierLast tablestream.Position
+	last, earlierLast streamformat.Position
 	earlierBytes      int
 
 	vectorBytes int // that the worker will add to the rows
@@ -97,22 +98,22 @@ func (w *streamWriter) fileOf(place load.Place) uint64 {
 }
 
 // position returns the position of a record that is sent now.
-func (w *streamWriter) position(slot uint64) tablestream.Position {
+func (w *streamWriter) position(slot uint64) streamformat.Position {
 	if w.isInTransaction {
-		return tablestream.Position{w.at[0], w.at[1], w.at[2] + slot}
+		return streamformat.Position{w.at[0], w.at[1], w.at[2] + slot}
 	}
 
 	place := w.db.Place()
-	return tablestream.Position{w.fileOf(place), 2 * place.Offset, uint64(w.nextTime())}
+	return streamformat.Position{w.fileOf(place), 2 * place.Offset, uint64(w.nextTime())}
 }
 
 // aboveFloor returns p if it is above the floor. Otherwise it returns a new position after all that earlier tasks have sent.
-func (w *streamWriter) aboveFloor(p tablestream.Position) tablestream.Position {
+func (w *streamWriter) aboveFloor(p streamformat.Position) streamformat.Position {
 	floor := w.floor
-	if (tablestream.Position{p[0], p[1]}).Compare(floor) > 0 {
+	if (streamformat.Position{p[0], p[1]}).Compare(floor) > 0 {
 		return p
 	}
-	return tablestream.Position{floor[0], floor[1], uint64(w.nextTime())}
+	return streamformat.Position{floor[0], floor[1], uint64(w.nextTime())}
 }
 
 // nextTime returns the current time in microseconds. Its results increase strictly.
@@ -129,15 +130,15 @@ func (w *streamWriter) commitMillis() int64 {
 }
 
 // send adds a record after the pending rows. It skips Invalid and Drop records for a table that no sink knows yet.
-func (w *streamWriter) send(s *tableStream, header tablestream.Header, data []byte) {
-	isAboutOldRows := header.Kind == tablestream.Invalid || header.Kind == tablestream.Drop
+func (w *streamWriter) send(s *tableStream, header streamformat.Header, data []byte) {
+	isAboutOldRows := header.Kind == streamformat.Invalid || header.Kind == streamformat.Drop
 	if s.definition == nil || s.isSilent || isAboutOldRows && !s.isSent {
 		return
 	}
 
 	w.commits.beginStatement()
 	w.sendPending(s)
-	if isAboutOldRows || header.Kind == tablestream.Truncate || header.Kind == tablestream.LoadBegin {
+	if isAboutOldRows || header.Kind == streamformat.Truncate || header.Kind == streamformat.LoadBegin {
 		s.noteChange(nil)
 	}
 
@@ -145,37 +146,37 @@ func (w *streamWriter) send(s *tableStream, header tablestream.Header, data []by
 }
 
 // addRecord adds a record at once. last is its position, or that of its last change.
-func (w *streamWriter) addRecord(s *tableStream, header tablestream.Header, data []byte, last tablestream.Position) {
+func (w *streamWriter) addRecord(s *tableStream, header streamformat.Header, data []byte, last streamformat.Position) {
 	if s.definition == nil || s.isSilent {
 		return
 	}
 
-	if s.document != nil && header.Kind != tablestream.Changes {
+	if s.document != nil && header.Kind != streamformat.Changes {
 		header.Position = w.aboveFloor(header.Position)
 	}
-	if header.Kind == tablestream.Describe && header.Ranges == nil {
+	if header.Kind == streamformat.Describe && header.Ranges == nil {
 		header.LoadsFor = w.scheduler.Loads.LoadsFor(s.route.Topic)
 	}
-	if header.Kind == tablestream.Describe {
+	if header.Kind == streamformat.Describe {
 		header.Hidden = s.hidden
 	}
 	if header.Millis == 0 {
 		header.Millis = w.commitMillis()
 	}
 
-	if header.Kind == tablestream.Invalid && w.hasNoLog() {
+	if header.Kind == streamformat.Invalid && w.hasNoLog() {
 		header.IsRewrite = true
 	}
 	header.Commit, header.HidingID = w.commits.list(s, last, header.LosesChanges()), w.hidingID
 	w.addRun(s, &header)
 	header.SendsOriginals, header.BaseEpoch, header.FieldIDs = w.settings.SendsOriginals, s.base, s.fieldIDs
-	header.MayRepeatKeys = s.mayRepeatKeys && header.Kind == tablestream.Changes
+	header.MayRepeatKeys = s.mayRepeatKeys && header.Kind == streamformat.Changes
 	if s.gapReason != "" {
 		header.FollowsGap, header.Reason, s.gapReason = true, s.gapReason, ""
 	}
 	data = w.structures.dataFor(s, &header, data)
 
-	record := tablestream.Record{Header: header, Definition: s.definition, Data: data}
+	record := streamformat.Record{Header: header, Definition: s.definition, Data: data}
 	w.outbox.AddValue(s.route, record.Append)
 	s.isSent = true
 }
@@ -192,7 +193,7 @@ func (w *streamWriter) sendPending(s *tableStream) {
 	s.pending = pendingRows{}
 	w.pendingBytes -= len(pending.data) + len(pending.header.Details)
 	w.addRecord(s, pending.header, pending.data, cmp.Or(pending.header.Position, pending.last))
-	if len(w.spare) < maxSpareBuffers && cap(pending.data) <= 2*tablestream.BlockBytes {
+	if len(w.spare) < maxSpareBuffers && cap(pending.data) <= 2*streamformat.BlockBytes {
 		w.spare = append(w.spare, pending.data[:0])
 	}
 }
@@ -207,10 +208,10 @@ func (w *streamWriter) sendAllPending() {
 
 // pendingFor returns the pending rows of a stream, with room for size more bytes. If there are none yet, the caller must
 // complete the header.
-func (w *streamWriter) pendingFor(s *tableStream, kind tablestream.Kind, size int) *pendingRows {
+func (w *streamWriter) pendingFor(s *tableStream, kind streamformat.Kind, size int) *pendingRows {
 	const changeOverhead = 64
 	p := &s.pending
-	if p.header.Kind != kind || len(p.data)+size+changeOverhead > tablestream.BlockBytes || p.vectorBytes >= maxVectorBytes {
+	if p.header.Kind != kind || len(p.data)+size+changeOverhead > streamformat.BlockBytes || p.vectorBytes >= maxVectorBytes {
 		w.sendPending(s)
 	}
 	if s.definition != nil {
@@ -218,10 +219,10 @@ func (w *streamWriter) pendingFor(s *tableStream, kind tablestream.Kind, size in
 	}
 
 	if p.header.Kind == "" {
-		if kind == tablestream.Block {
+		if kind == streamformat.Block {
 			w.commits.beginStatement()
 		}
-		p.header = tablestream.Header{Kind: kind, Millis: w.commitMillis()}
+		p.header = streamformat.Header{Kind: kind, Millis: w.commitMillis()}
 		w.withPending = append(w.withPending, s)
 		if last := len(w.spare) - 1; last >= 0 {
 			p.data, w.spare = w.spare[last], w.spare[:last]
@@ -230,12 +231,12 @@ func (w *streamWriter) pendingFor(s *tableStream, kind tablestream.Kind, size in
 	return p
 }
 
-func (w *streamWriter) appendChange(s *tableStream, c *tablestream.Change, slot uint64) {
+func (w *streamWriter) appendChange(s *tableStream, c *streamformat.Change, slot uint64) {
 	w.appendDetailed(s, c, slot, nil)
 }
 
 // appendDetailed adds a change with its detail, which may be nil.
-func (w *streamWriter) appendDetailed(s *tableStream, c *tablestream.Change, slot uint64, d *tablestream.Detail) {
+func (w *streamWriter) appendDetailed(s *tableStream, c *streamformat.Change, slot uint64, d *streamformat.Detail) {
 	s.noteChange(c)
 	s.noteWholeRow(c)
 
@@ -247,7 +248,7 @@ func (w *streamWriter) appendDetailed(s *tableStream, c *tablestream.Change, slo
 }
 
 // appendFor adds a change for the target of the comparison with a generation, or with 0 for all targets.
-func (w *streamWriter) appendFor(generation int64, s *tableStream, c *tablestream.Change, slot uint64, d *tablestream.Detail) {
+func (w *streamWriter) appendFor(generation int64, s *tableStream, c *streamformat.Change, slot uint64, d *streamformat.Detail) {
 	if s.pending.header.Generation != generation {
 		w.sendPending(s)
 	}
@@ -260,7 +261,7 @@ func (w *streamWriter) appendFor(generation int64, s *tableStream, c *tablestrea
 	if d != nil {
 		room += inHeader(len(s.pending.header.Details) + len(d.Before))
 	}
-	p := w.pendingFor(s, tablestream.Changes, room)
+	p := w.pendingFor(s, streamformat.Changes, room)
 	p.header.Generation = generation
 	if w.isInTransaction {
 		p.header.SpanMillis = w.millis - p.header.Millis
@@ -275,7 +276,7 @@ func (w *streamWriter) appendFor(generation int64, s *tableStream, c *tablestrea
 	p.header.Unchanged = p.header.Unchanged.Append(c)
 	size := len(p.data)
 	w.commits.noteChange(p, c.Position)
-	p.data = tablestream.AppendChange(p.data, c)
+	p.data = streamformat.AppendChange(p.data, c)
 	w.pendingBytes += len(p.data) - size
 	if s.wasScheduled {
 		w.scheduler.Loads.NoteChanges(s.route.Topic, len(p.data)-size)
@@ -288,7 +289,7 @@ func (w *streamWriter) appendToBlock(s *tableStream, row []byte, originals table
 		w.sendPending(s)
 	}
 
-	block := w.pendingFor(s, tablestream.Block, len(row)+len(originals))
+	block := w.pendingFor(s, streamformat.Block, len(row)+len(originals))
 	if h := &block.header; h.Rows == 0 {
 		h.Position, h.Generation, h.MayOverlap = w.position(describeSlot), s.load.Generation, s.load.mayOverlap
 	}
@@ -314,7 +315,7 @@ func (w *streamWriter) beginRun() {
 	}
 
 	place := w.db.Place()
-	w.resumption = tablestream.Resumption{After: w.state.Run, Position: tablestream.Position{w.fileOf(place), 2 * place.Offset}}
+	w.resumption = streamformat.Resumption{After: w.state.Run, Position: streamformat.Position{w.fileOf(place), 2 * place.Offset}}
 	w.nameLog()
 }
 
@@ -325,7 +326,7 @@ func (w *streamWriter) nameLog() {
 }
 
 // addRun adds to a header what a sink needs to go on after a restore.
-func (w *streamWriter) addRun(s *tableStream, h *tablestream.Header) {
+func (w *streamWriter) addRun(s *tableStream, h *streamformat.Header) {
 	h.Run = w.run
 	h.Run.Rules = s.rules
 	if !w.run.HasLog() {
@@ -333,7 +334,7 @@ func (w *streamWriter) addRun(s *tableStream, h *tablestream.Header) {
 	}
 
 	w.state.Run = w.run.ID
-	h.IsCaughtUp = w.state.isCaughtUp && (h.Kind == tablestream.Describe || h.Kind == tablestream.Drop)
+	h.IsCaughtUp = w.state.isCaughtUp && (h.Kind == streamformat.Describe || h.Kind == streamformat.Drop)
 	if !s.isResumed {
 		h.Resumes, s.isResumed = &w.resumption, true
 	}

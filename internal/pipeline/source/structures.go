@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // With the full schema, the records that describe a table also have its [tablestream.Structure]. That is read from the catalog,
@@ -329,16 +330,16 @@ func (set *Structures) childrenOf(parent tablestream.Name) []*sourceTable {
 }
 
 // dataFor returns the data of a record: the table's structure if the record is of a kind that has one, and otherwise data.
-func (set *Structures) dataFor(s *tableStream, h *tablestream.Header, data []byte) []byte {
+func (set *Structures) dataFor(s *tableStream, h *streamformat.Header, data []byte) []byte {
 	switch {
 	case set == nil:
-	case h.Kind == tablestream.Changes:
+	case h.Kind == streamformat.Changes:
 		if len(set.written) == 0 {
 			set.redescribeAt = time.Now().Add(redescribeInterval)
 		}
 		set.written[s] = true
-	case h.Kind == tablestream.LoadBegin,
-		h.Kind == tablestream.Describe && (h.Ranges == nil || h.Ranges.Step.IsBegin()):
+	case h.Kind == streamformat.LoadBegin,
+		h.Kind == streamformat.Describe && (h.Ranges == nil || h.Ranges.Step.IsBegin()):
 		if structure := set.structureOf(s); structure != nil {
 			return encodeWithinLimit(structure)
 		}

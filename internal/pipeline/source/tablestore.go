@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 const (
@@ -66,7 +66,7 @@ func newTableStore(c Config, state *taskState) *tableStore {
 		loads:        map[string]load.Request{},
 		changedLoads: map[string]bool{},
 		route: &connectapi.Route{
-			Topic:       c.Settings.Prefix + tablestream.StateTopicSuffix,
+			Topic:       c.Settings.Prefix + streamformat.StateTopicSuffix,
 			Key:         connectapi.BytesSchema,
 			Value:       connectapi.OptionalBytesSchema,
 			Raw:         true,

@@ -16,6 +16,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // target is the simplest sink that relies on the guarantees of package tablestream. It loses nothing, and it appends the rows of
@@ -34,15 +35,15 @@ type target struct {
 type replica struct {
 	definition *tablestream.Definition // of its last load
 	rows       []string                // as in "[1 text]"
-	position   tablestream.Position
+	position   streamformat.Position
 	barrier    int64
 	needsLoad  bool
 	loads      int // that have ended
 	changes    int // since the last load began
 
-	generation int64                // of the present load; 0 if there is none
-	ranges     map[int64][]string   // nil unless that is a load in ranges
-	held       []tablestream.Change // until its end
+	generation int64                 // of the present load; 0 if there is none
+	ranges     map[int64][]string    // nil unless that is a load in ranges
+	held       []streamformat.Change // until its end
 }
 
 func (g *target) copyOf(name string) replica {
@@ -63,7 +64,7 @@ func (g *target) apply(value []byte) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.expectNoSecret(value)
-	record, err := tablestream.Decode(value, nil)
+	record, err := streamformat.Decode(value, nil)
 	check(g.t, err)
 
 	name := record.Definition.Name.Table
@@ -78,17 +79,17 @@ func (g *target) apply(value []byte) {
 	case record.Generation != 0 && len(record.Targets) > 0 && !slices.Contains(record.Targets, g.name):
 	case record.Generation != 0:
 		g.applyLoad(r, record)
-	case record.Kind == tablestream.Changes:
+	case record.Kind == streamformat.Changes:
 		g.applyChanges(r, record)
-	case record.Kind != tablestream.Describe:
+	case record.Kind != streamformat.Describe:
 		r.needsLoad = r.needsLoad || isNew
-	case record.IsSettled && !tablestream.NamesTarget(record.LoadsFor, g.name):
+	case record.IsSettled && !streamformat.NamesTarget(record.LoadsFor, g.name):
 		r.barrier = max(r.barrier, record.Barrier)
 		r.needsLoad = r.needsLoad || r.generation != 0 || isNew && r.definition.Epoch != record.Definition.Epoch
 	}
 }
 
-func (g *target) applyChanges(r *replica, record *tablestream.Record) {
+func (g *target) applyChanges(r *replica, record *streamformat.Record) {
 	for c, err := range record.All() {
 		if check(g.t, err); c.Position.Compare(r.position) <= 0 {
 			continue
@@ -106,9 +107,9 @@ func (g *target) applyChanges(r *replica, record *tablestream.Record) {
 	}
 }
 
-func (g *target) applyLoad(r *replica, record *tablestream.Record) {
-	switch mark := cmp.Or(record.Ranges, &tablestream.RangeMark{}); {
-	case record.Kind == tablestream.LoadBegin, mark.Step == tablestream.StepBegin:
+func (g *target) applyLoad(r *replica, record *streamformat.Record) {
+	switch mark := cmp.Or(record.Ranges, &streamformat.RangeMark{}); {
+	case record.Kind == streamformat.LoadBegin, mark.Step == streamformat.StepBegin:
 		*r = replica{definition: record.Definition, position: record.Position, loads: r.loads, generation: record.Generation}
 		if record.Ranges != nil {
 			r.ranges = map[int64][]string{}
@@ -116,7 +117,7 @@ func (g *target) applyLoad(r *replica, record *tablestream.Record) {
 
 	case record.Generation != r.generation:
 
-	case record.Kind == tablestream.Block:
+	case record.Kind == streamformat.Block:
 		for c, err := range record.All() {
 			if check(g.t, err); record.MayOverlap {
 				g.change(r, c)
@@ -125,7 +126,7 @@ func (g *target) applyLoad(r *replica, record *tablestream.Record) {
 			}
 		}
 
-	case record.Kind == tablestream.LoadEnd, mark.Step == tablestream.StepEnd:
+	case record.Kind == streamformat.LoadEnd, mark.Step == streamformat.StepEnd:
 		for number := range mark.Count {
 			r.rows = append(r.rows, r.ranges[number]...)
 		}
@@ -138,9 +139,9 @@ func (g *target) applyLoad(r *replica, record *tablestream.Record) {
 	}
 }
 
-func (g *target) change(r *replica, c *tablestream.Change) {
+func (g *target) change(r *replica, c *streamformat.Change) {
 	schema, hasKey := r.definition.RowSchema(), len(r.definition.Key) > 0
-	if hasKey && c.Op == tablestream.Delete {
+	if hasKey && c.Op == streamformat.Delete {
 		schema = r.definition.KeySchema()
 	}
 	row := g.decode(schema, c.Row)[0]
@@ -150,10 +151,10 @@ func (g *target) change(r *replica, c *tablestream.Change) {
 		start := row[:strings.IndexAny(row, " ]")] + " "
 		i = slices.IndexFunc(r.rows, func(other string) bool { return strings.HasPrefix(other, start) })
 	}
-	if i >= 0 && (hasKey || c.Op == tablestream.Delete) {
+	if i >= 0 && (hasKey || c.Op == streamformat.Delete) {
 		r.rows = slices.Delete(r.rows, i, i+1)
 	}
-	if c.Op != tablestream.Delete {
+	if c.Op != streamformat.Delete {
 		r.rows = append(r.rows, row)
 	}
 }
@@ -215,7 +216,7 @@ func (w *rangeWriter) EndRange(_ context.Context, end load.RangeEnd) (bool, erro
 	return false, nil
 }
 
-func (w *rangeWriter) Commit(context.Context) (receipt tablestream.Receipt, _ error) {
+func (w *rangeWriter) Commit(context.Context) (receipt streamformat.Receipt, _ error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 

@@ -3,7 +3,7 @@ package source
 import (
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/wait"
 )
@@ -147,6 +147,6 @@ func (e *Engine) addControls(c Config) {
 		loads:     e.loads,
 		cascades:  e.Cascades,
 		documents: &e.documents.Set,
-		activity:  tablescan.Activity{Task: time.Now().UnixMicro()},
+		activity:  cutovers.Writes{Task: time.Now().UnixMicro()},
 	}
 }

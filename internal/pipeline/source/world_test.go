@@ -15,8 +15,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablesource"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/memorysource"
 	"github.com/penstockio/penstock/internal/wait"
 )
@@ -154,7 +155,7 @@ func (w *world) start() {
 
 	var running sync.WaitGroup
 	running.Go(func() { w.produce(ctx, task) })
-	if w.config["replica.loads"] == tablestream.InRanges {
+	if w.config["replica.loads"] == streamspec.InRanges {
 		running.Go(func() { w.loadRanges(ctx, task) })
 	}
 	w.kill = sync.OnceFunc(func() {
@@ -225,7 +226,7 @@ func (w *world) deliver(batch *connectapi.Batch, catalog *connectapi.Catalog, di
 
 	rows := connectapi.NewRows(batch.Encoded(), batch.Base(), directory)
 	for row := new(connectapi.RawRow); rows.Next(row); {
-		if value := row.Value.Encoded(); tablestream.IsRecord(value) {
+		if value := row.Value.Encoded(); streamformat.IsRecord(value) {
 			for _, g := range w.targets {
 				g.apply(value)
 			}
@@ -247,16 +248,16 @@ func (w *world) append(topic string, key, value []byte) {
 	})
 }
 
-func topicOf(name string) string { return tablestream.TopicOf(prefix, memorysource.NameOf(name)) }
+func topicOf(name string) string { return streamformat.TopicOf(prefix, memorysource.NameOf(name)) }
 
-func (w *world) signal(s tablestream.Signal) {
-	text, err := json.Marshal(map[string]any{"type": tablestream.SignalType, "data": s})
+func (w *world) signal(s streamformat.Signal) {
+	text, err := json.Marshal(map[string]any{"type": streamformat.SignalType, "data": s})
 	check(w.t, err)
 	w.append(prefix+"-signal", []byte(prefix), text)
 }
 
 func (w *world) resync(name string, targets ...string) {
-	w.signal(tablestream.Signal{Action: tablestream.ActionLoad, Topics: []string{topicOf(name)}, Targets: targets})
+	w.signal(streamformat.Signal{Action: streamformat.ActionLoad, Topics: []string{topicOf(name)}, Targets: targets})
 }
 
 func (w *world) await(what string, isDone func() bool) {
@@ -294,7 +295,7 @@ func (w *world) expectEqualIn(g *target, name string) {
 	w.t.Helper()
 	passBarrier := func() (r replica) {
 		w.barrier++
-		w.signal(tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: w.barrier})
+		w.signal(streamformat.Signal{Action: streamformat.ActionBarrier, Barrier: w.barrier})
 		w.await("a barrier reaches "+name, func() bool {
 			r = g.copyOf(name)
 			return r.barrier >= w.barrier

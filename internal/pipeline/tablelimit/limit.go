@@ -6,6 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Rules decide which tables of a source are replicated, and under which names.
@@ -34,7 +35,7 @@ func CheckCount(tables int) error {
 	if tables <= connectapi.MaxTables {
 		return nil
 	}
-	return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("the pipeline selects %d tables, and the limit is %d. "+
+	return connectapi.ConfigError(streamspec.RulesKey, fmt.Errorf("the pipeline selects %d tables, and the limit is %d. "+
 		"Select fewer tables, and replicate the others in another pipeline", tables, connectapi.MaxTables))
 }
 

@@ -19,6 +19,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/pipeline/topicreader/topictables"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -212,7 +213,7 @@ func (k *Task) discover(ctx context.Context, topic string, l *listing) error {
 			k.unused[topic] = last
 		}
 		return nil
-	case tablestream.IsRecord(unreadable.record.Value):
+	case streamformat.IsRecord(unreadable.record.Value):
 		u.reason, u.isFinal = "it is a table stream", true
 		return nil
 	default:
@@ -384,8 +385,8 @@ func (k *Task) warnOfTopics(listings map[string]*listing) {
 	}
 
 	k.warn(codeUnmatched, missing)
-	k.warn(tablestream.CodeNotReplicated, append(unread, k.describeDeselected()...))
-	k.warn(tablestream.CodeRuleUnmatched, unmatched)
+	k.warn(streamformat.CodeNotReplicated, append(unread, k.describeDeselected()...))
+	k.warn(streamformat.CodeRuleUnmatched, unmatched)
 }
 
 // readOffsets returns the offsets before which the topics of the pipeline's connector are no longer needed.

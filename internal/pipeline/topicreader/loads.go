@@ -7,8 +7,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // A load replays the topics of a table from their start, up to the messages that the other targets have. Newer messages
@@ -75,8 +75,8 @@ func (s *stream) requestLoad(targets []string, reason string) {
 
 func (s *stream) beginLoad() {
 	s.Generation = max(s.Generation+1, time.Now().UnixMicro())
-	header := tablestream.Header{
-		Kind:       tablestream.LoadBegin,
+	header := streamformat.Header{
+		Kind:       streamformat.LoadBegin,
 		Generation: s.Generation,
 		Targets:    s.Load.Targets,
 		Reason:     s.Load.Reason,
@@ -103,7 +103,7 @@ func (s *stream) endReplay() {
 	generation := s.replay.generation
 	if s.leaveReplay(); generation != 0 {
 		s.loaded = s.Load.Number
-		s.send(tablestream.Header{Kind: tablestream.LoadEnd, Generation: generation})
+		s.send(streamformat.Header{Kind: streamformat.LoadEnd, Generation: generation})
 	}
 }
 

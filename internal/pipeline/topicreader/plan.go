@@ -7,12 +7,12 @@ import (
 	"math"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
 )
 
 // Plan returns what a task would send that started with the records of a state topic. It writes nothing.
-func Plan(ctx context.Context, cfg Config, stored []tablescan.StoredRecord) (plan tablescan.SourcePlan, _ error) {
+func Plan(ctx context.Context, cfg Config, stored []plans.StoredRecord) (plan plans.SourcePlan, _ error) {
 	k, err := newTask(cfg)
 	if err != nil {
 		return plan, err
@@ -47,7 +47,7 @@ func Plan(ctx context.Context, cfg Config, stored []tablescan.StoredRecord) (pla
 		if _, isSelected := k.Settings.StreamOf(u.name); !isSelected { // patterns are about tables, and not about topics
 			name = u.name.String()
 		}
-		plan.LeftOut = append(plan.LeftOut, tablescan.LeftOutTable{Name: name, Reason: u.reason})
+		plan.LeftOut = append(plan.LeftOut, plans.LeftOutTable{Name: name, Reason: u.reason})
 	}
 	for _, c := range k.status.Conditions() {
 		plan.Warnings = append(plan.Warnings, c.Message)
@@ -64,7 +64,7 @@ func Plan(ctx context.Context, cfg Config, stored []tablescan.StoredRecord) (pla
 	return plan, nil
 }
 
-func (s *stream) plan() tablescan.PlannedTable {
+func (s *stream) plan() plans.PlannedTable {
 	t := s.Plan(s.task.Settings)
 	t.Topic, t.Size.Bytes = s.topic, -1
 	for _, in := range s.inputs {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 func TestARuleThatFindsNothingPausesTheTableThatItWasMeantFor(t *testing.T) {
@@ -85,7 +85,7 @@ func TestATopicThatLeavesAMergedTableIsNamedAndKeepsItsRows(t *testing.T) {
 			w.put(0, "", `{"id":3,"pin":7}`)
 			w.catchUp()
 			w.catchUp(w.approval("pin"), resume) // the topic that has left has another rule now
-			w.catchUp(tablestream.Signal{Action: tablestream.ActionLoad, Reason: topicspec.UserReason})
+			w.catchUp(streamformat.Signal{Action: streamformat.ActionLoad, Reason: topicspec.UserReason})
 
 			w.expect("id:1", "id:2", "id:3")
 			w.expectStatus("shop.returns is not replicated into shop.all, because " + cause)

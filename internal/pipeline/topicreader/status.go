@@ -10,7 +10,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/waiting"
@@ -104,7 +104,7 @@ func (k *Task) listTables() []connectapi.TableStatus {
 	}
 	for _, u := range k.unused {
 		if u.isPaused {
-			topic := tablestream.TopicOf(k.Spec.Prefix, u.name)
+			topic := streamformat.TopicOf(k.Spec.Prefix, u.name)
 			tables = append(tables, connectapi.TableStatus{
 				Topic: topic,
 				Table: u.name.String(),

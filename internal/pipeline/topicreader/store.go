@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
@@ -64,7 +64,7 @@ type batch struct {
 	read    kadm.Offsets
 }
 
-func (w *store) stateTopic() string { return w.task.Spec.Prefix + tablestream.StateTopicSuffix }
+func (w *store) stateTopic() string { return w.task.Spec.Prefix + streamformat.StateTopicSuffix }
 
 func (w *store) open(ctx context.Context) (err error) {
 	k, prompt := w.task, kgo.MetadataMinAge(10*time.Millisecond)
@@ -121,7 +121,7 @@ func (w *store) recover(ctx context.Context, s *stream) error {
 	if err := w.commit(ctx, w.stateOf(s)); err != nil { // a later task must not count the empty record
 		return err
 	}
-	fence := s.encode(tablestream.Header{Kind: tablestream.Changes, Position: s.nextPosition()}, nil)
+	fence := s.encode(streamformat.Header{Kind: streamformat.Changes, Position: s.nextPosition()}, nil)
 	if err := w.produce(ctx, w.producer, fence); err != nil {
 		return err
 	}

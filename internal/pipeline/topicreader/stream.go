@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/pipeline/topicreader/topictables"
 )
 
@@ -31,7 +32,7 @@ type stream struct {
 	sequence             uint64
 	lossAt               time.Time
 
-	header  tablestream.Header // of the next record, if data is not empty
+	header  streamformat.Header // of the next record, if data is not empty
 	data    []byte
 	records []*kgo.Record // that wait for a flush. Each has its checkpoint
 	isDirty bool
@@ -45,7 +46,7 @@ func (k *Task) newStream(state streamState) *stream {
 	if state.Version, state.Era = stateVersion, max(state.Era+1, uint64(time.Now().Unix())); state.Checkpoints == nil {
 		state.Checkpoints = []checkpoint{{Inputs: map[string]inputState{}}}
 	}
-	topic := tablestream.TopicOf(k.Spec.Prefix, state.Name)
+	topic := streamformat.TopicOf(k.Spec.Prefix, state.Name)
 	return &stream{streamState: state, task: k, topic: topic, outputs: k.Spec.OutputsOf(state.Name), end: -1}
 }
 
@@ -159,7 +160,7 @@ func (s *stream) drain(ctx context.Context, in *input) error {
 		}
 		s.take(ctx, in, p)
 
-		if len(s.data) >= tablestream.BlockBytes {
+		if len(s.data) >= streamformat.BlockBytes {
 			s.cut()
 		}
 		if s.task.store.pendingBytes >= flushBytes {
@@ -200,7 +201,7 @@ func (s *stream) take(ctx context.Context, in *input, p *partition) {
 	}
 
 	isChanged, err := in.table.Learn(&m.Event, s.canRebuild)
-	var changes []tablestream.Change
+	var changes []streamformat.Change
 	switch {
 	case isChanged:
 		s.define()
@@ -281,7 +282,7 @@ func (s *stream) truncate(in *input, p *partition) {
 			in.seek(other, cursor{Next: other.start})
 		}
 	}
-	s.send(tablestream.Header{Kind: tablestream.Truncate, Millis: m.Millis()})
+	s.send(streamformat.Header{Kind: streamformat.Truncate, Millis: m.Millis()})
 }
 
 // followBarrier sends a barrier once all messages are taken that the topics had when it was asked for.
@@ -299,7 +300,7 @@ func (s *stream) followBarrier() {
 	if isDue && s.hasReached(func(p *partition) int64 { return p.goal }) {
 		s.cut()
 		s.barrier = s.nextBarrier
-		s.send(tablestream.Header{Kind: tablestream.Describe, Barrier: s.barrier, IsSettled: true})
+		s.send(streamformat.Header{Kind: streamformat.Describe, Barrier: s.barrier, IsSettled: true})
 		s.followBarrier()
 	}
 }
@@ -311,18 +312,18 @@ func (s *stream) hasReached(offsetOf func(*partition) int64) bool {
 	})
 }
 
-func (s *stream) nextPosition() tablestream.Position {
+func (s *stream) nextPosition() streamformat.Position {
 	s.sequence++
-	return tablestream.Position{s.Era, s.sequence}
+	return streamformat.Position{s.Era, s.sequence}
 }
 
 // add adds the changes of one message to the next record.
-func (s *stream) add(t *topictables.Table, changes []tablestream.Change, millis int64) {
+func (s *stream) add(t *topictables.Table, changes []streamformat.Change, millis int64) {
 	if len(changes) == 0 || s.replay != nil && s.replay.generation == 0 {
 		return
 	}
 	if len(s.data) == 0 {
-		if s.header = (tablestream.Header{Kind: tablestream.Changes, Millis: millis, HasNewRows: true}); s.replay != nil {
+		if s.header = (streamformat.Header{Kind: streamformat.Changes, Millis: millis, HasNewRows: true}); s.replay != nil {
 			s.header.Generation = s.replay.generation
 		}
 	}
@@ -331,7 +332,7 @@ func (s *stream) add(t *topictables.Table, changes []tablestream.Change, millis 
 	size := len(s.data)
 	for i := range changes {
 		changes[i].Position = s.nextPosition()
-		s.data = tablestream.AppendChange(s.data, &changes[i])
+		s.data = streamformat.AppendChange(s.data, &changes[i])
 	}
 	s.task.store.pendingBytes += len(s.data) - size
 }
@@ -344,20 +345,20 @@ func (s *stream) cut() {
 	}
 
 	// A sink commits new rows before it takes other changes, which is only worth it for many rows.
-	isWorthIt := !s.hadOtherChanges || len(s.data) >= tablestream.BlockBytes
+	isWorthIt := !s.hadOtherChanges || len(s.data) >= streamformat.BlockBytes
 	s.header.HasNewRows = s.header.HasNewRows && isWorthIt
 	s.addRecord(s.header, s.data)
 	s.data, s.hadOtherChanges = s.data[:0], !s.header.HasNewRows
 }
 
 // send adds a record without data, and has it written soon. No changes may wait.
-func (s *stream) send(header tablestream.Header) {
+func (s *stream) send(header streamformat.Header) {
 	header.Position = s.nextPosition()
 	s.addRecord(header, nil)
 	s.task.store.flushAt = time.Time{}
 }
 
-func (s *stream) addRecord(header tablestream.Header, data []byte) {
+func (s *stream) addRecord(header streamformat.Header, data []byte) {
 	s.records = append(s.records, s.encode(header, data))
 	last := s.checkpoint()
 	s.Checkpoints, s.isDirty = append(s.Checkpoints, last), true
@@ -367,18 +368,18 @@ func (s *stream) addRecord(header tablestream.Header, data []byte) {
 	}
 }
 
-func (s *stream) encode(header tablestream.Header, data []byte) *kgo.Record {
+func (s *stream) encode(header streamformat.Header, data []byte) *kgo.Record {
 	if header.HidingID = s.task.Settings.HidingID; header.Millis <= 0 {
 		header.Millis = time.Now().UnixMilli()
 	}
-	record := tablestream.Record{Header: header, Definition: s.Definition, Data: data}
+	record := streamformat.Record{Header: header, Definition: s.Definition, Data: data}
 	return &kgo.Record{Topic: s.topic, Value: record.Append(nil)}
 }
 
 // noteGap reports that the table lacks messages.
 func (s *stream) noteGap(cause string) {
 	s.noteLoss(connectapi.Condition{
-		Code:     tablestream.CodeChangesMissing,
+		Code:     streamspec.CodeChangesMissing,
 		Subject:  connectapi.Subject{Topic: s.topic, Table: s.Name.String()},
 		Severity: connectapi.SeverityDataLoss,
 		Message:  fmt.Sprintf("table %s has a gap: %s", s.Name, cause),

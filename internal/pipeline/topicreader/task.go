@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/pipeline/topicreader/topictables"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime/convert"
@@ -164,7 +164,7 @@ func (k *Task) step(ctx context.Context, signals <-chan signal) error {
 
 // signal is a request of the pipeline's controller, with its offset in the signal topic.
 type signal struct {
-	tablestream.Signal
+	streamformat.Signal
 	offset int64
 }
 
@@ -173,9 +173,9 @@ func (k *Task) followSignals(ctx context.Context, signals chan<- signal) error {
 	err := k.Clients.ReadTopic(ctx, k.store.admin, topic, kafka.ReadOptions{Follow: true}, func(r *kgo.Record) error {
 		var record struct {
 			Type string
-			Data tablestream.Signal
+			Data streamformat.Signal
 		}
-		if r != nil && json.Unmarshal(r.Value, &record) == nil && record.Type == tablestream.SignalType {
+		if r != nil && json.Unmarshal(r.Value, &record) == nil && record.Type == streamformat.SignalType {
 			select {
 			case signals <- signal{record.Data, r.Offset}:
 			case <-ctx.Done():
@@ -188,7 +188,7 @@ func (k *Task) followSignals(ctx context.Context, signals chan<- signal) error {
 
 // obey carries out a signal. The ends of the topics were listed after it had come.
 func (k *Task) obey(s signal) {
-	if s.Action == tablestream.ActionBarrier {
+	if s.Action == streamformat.ActionBarrier {
 		k.barrier = max(k.barrier, s.Barrier)
 		return
 	}
@@ -200,15 +200,15 @@ func (k *Task) obey(s signal) {
 	for _, stream := range k.streams {
 		switch {
 		case len(s.Topics) > 0 && !slices.Contains(s.Topics, stream.topic):
-		case s.Action == tablestream.ActionLoad:
+		case s.Action == streamformat.ActionLoad:
 			stream.resync(s.Targets, s.Reason)
-		case s.Action == tablestream.ActionResume:
+		case s.Action == streamformat.ActionResume:
 			stream.resume()
-		case s.Action == tablestream.ActionApprove && len(s.Topics) > 0:
+		case s.Action == streamformat.ActionApprove && len(s.Topics) > 0:
 			stream.approve(s.Columns)
 		}
 	}
-	if s.Action == tablestream.ActionResume {
+	if s.Action == streamformat.ActionResume {
 		k.unused, k.refreshAt = map[string]*leftOut{}, time.Time{}
 	}
 }

@@ -13,17 +13,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/golden"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
 var (
-	resume = tablestream.Signal{Action: tablestream.ActionResume}
-	resync = tablestream.Signal{Action: tablestream.ActionLoad, Reason: topicspec.UserReason}
+	resume = streamformat.Signal{Action: streamformat.ActionResume}
+	resync = streamformat.Signal{Action: streamformat.ActionLoad, Reason: topicspec.UserReason}
 )
 
 // crash lets the task make several records, of which only some reach the stream. One more arrives when the next task
@@ -165,7 +165,7 @@ func TestALoadForOneTargetLeavesTheOthersAlone(t *testing.T) {
 	w.put(0, "2", `{"id":2}`, "")
 	w.expect("id:1 n:2")
 
-	w.catchUp(tablestream.Signal{Action: tablestream.ActionLoad, Targets: []string{"b"}})
+	w.catchUp(streamformat.Signal{Action: streamformat.ActionLoad, Targets: []string{"b"}})
 
 	if a, b := w.replicaOf("a"), w.replicaOf("b"); a.changes != 4 || len(b.rows) != 1 || w.streams[0].loaded != 2 {
 		t.Errorf("the targets have %v and %v", a, b)
@@ -394,6 +394,6 @@ func TestEachVersionOfTheStateIsRead(t *testing.T) {
 }
 
 // approval returns the signal that approves some columns of the first stream.
-func (w *world) approval(columns ...string) tablestream.Signal {
-	return tablestream.Signal{Action: tablestream.ActionApprove, Topics: []string{w.streams[0].topic}, Columns: columns}
+func (w *world) approval(columns ...string) streamformat.Signal {
+	return streamformat.Signal{Action: streamformat.ActionApprove, Topics: []string{w.streams[0].topic}, Columns: columns}
 }

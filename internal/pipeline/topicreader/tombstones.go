@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Compaction removes a tombstone when it has been in its topic for delete.retention.ms. A table that is further behind than that
@@ -39,8 +39,8 @@ func (in *input) checkHole(p *partition, next *kgo.Record) {
 		p.invalidatedEnd = max(p.end, p.listedEnd)
 	}
 	s.cut()
-	s.send(tablestream.Header{
-		Kind: tablestream.Invalid,
+	s.send(streamformat.Header{
+		Kind: streamformat.Invalid,
 		Reason: fmt.Sprintf("compaction may have removed tombstones of topic %s before they were read, since the pipeline was "+
 			"further behind than the topic's delete.retention.ms", next.Topic),
 	})

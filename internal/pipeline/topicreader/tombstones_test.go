@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // newCompactedWorld returns a world whose topic keeps tombstones for an hour, and whose messages are two hours old.
@@ -42,8 +42,8 @@ func (w *world) expectInvalidations(want int) {
 
 	count := 0
 	for _, stored := range w.read(w.streams[0].topic) {
-		r, err := tablestream.Decode(stored.Value, nil)
-		if must(w.t, err); r.Kind == tablestream.Invalid {
+		r, err := streamformat.Decode(stored.Value, nil)
+		if must(w.t, err); r.Kind == streamformat.Invalid {
 			count++
 		}
 	}
@@ -69,7 +69,7 @@ func TestATableIsResyncedIfCompactionMayHaveRemovedAnUnreadTombstone(t *testing.
 	w.stopWhile(w.compactUnread)
 
 	w.expectInvalidations(1)
-	w.catchUp(tablestream.Signal{Action: tablestream.ActionLoad, Targets: []string{"a"}}) // as the target asks for
+	w.catchUp(streamformat.Signal{Action: streamformat.ActionLoad, Targets: []string{"a"}}) // as the target asks for
 	w.expect("n:0", "n:2", "n:3", "n:4")
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/pipeline/topicreader/topictables"
 	"github.com/penstockio/penstock/internal/test/kafkatest"
 	"github.com/penstockio/penstock/runtime/convert"
@@ -123,13 +124,13 @@ func (w *world) expire(before int64) {
 }
 
 // catchUp sends signals and a barrier, and runs the task until each table has that barrier or is paused.
-func (w *world) catchUp(signals ...tablestream.Signal) {
+func (w *world) catchUp(signals ...streamformat.Signal) {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
 	defer cancel()
 
 	queue := make(chan signal, len(signals)+1)
-	for _, s := range append(signals, tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: w.signalCount + 1}) {
+	for _, s := range append(signals, streamformat.Signal{Action: streamformat.ActionBarrier, Barrier: w.signalCount + 1}) {
 		queue <- signal{s, w.signalCount}
 		w.signalCount++
 	}
@@ -160,7 +161,7 @@ type replica struct {
 func (w *world) replicaOf(target string) (live replica) {
 	state, current := follow.State{Target: target}, &live
 	for _, stored := range w.read(w.streams[0].topic) {
-		r, err := tablestream.Decode(stored.Value, nil)
+		r, err := streamformat.Decode(stored.Value, nil)
 		must(w.t, err)
 
 		var actions []follow.Action // the records of two tasks never overlap, so Apply means all changes
@@ -189,9 +190,9 @@ func (w *world) replicaOf(target string) (live replica) {
 	return live
 }
 
-func (r *replica) apply(d *tablestream.Definition, c *tablestream.Change) {
+func (r *replica) apply(d *tablestream.Definition, c *streamformat.Change) {
 	schema, row, in := d.RowSchema(), map[string]string{}, connectapi.NewReader(c.Row)
-	if r.changes++; c.Op == tablestream.Delete && len(d.Key) > 0 {
+	if r.changes++; c.Op == streamformat.Delete && len(d.Key) > 0 {
 		schema = d.KeySchema()
 	}
 	for _, f := range schema.Fields() {
@@ -203,7 +204,7 @@ func (r *replica) apply(d *tablestream.Definition, c *tablestream.Change) {
 
 	old := slices.IndexFunc(r.rows, func(other map[string]string) bool {
 		if len(d.Key) == 0 {
-			return c.Op == tablestream.Delete && maps.Equal(row, other)
+			return c.Op == streamformat.Delete && maps.Equal(row, other)
 		}
 		return !slices.ContainsFunc(d.KeySchema().Fields(), func(f connectapi.Field) bool { return row[f.Name] != other[f.Name] })
 	})
@@ -213,7 +214,7 @@ func (r *replica) apply(d *tablestream.Definition, c *tablestream.Change) {
 		}
 		r.rows = slices.Delete(r.rows, old, old+1)
 	}
-	if c.Op != tablestream.Delete {
+	if c.Op != streamformat.Delete {
 		r.rows = append(r.rows, row)
 	}
 }

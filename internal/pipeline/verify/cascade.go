@@ -14,8 +14,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
@@ -33,7 +34,7 @@ const (
 
 // RepairCascade repairs a cascade that a session with the source has taken, and tells the session its outcome. The repairs of one
 // source share a turn, so that they verify only one large table at a time.
-func RepairCascade(ctx context.Context, p Pipeline, session tablescan.Client, c *tablescan.Cascade, turn wait.Mutex) error {
+func RepairCascade(ctx context.Context, p Pipeline, session reads.Client, c *reads.Cascade, turn wait.Mutex) error {
 	r := &cascadeRepair{
 		pipeline: p,
 		turn:     turn,
@@ -105,7 +106,7 @@ func restFor(targets []control.Side, topic string) (paced time.Duration) {
 // findReloads returns the histories of each table that the repair may have missed. A history can't be read, so it gets the rows
 // that another target lacks. But a target that was loaded after the cascade lacks none, and no longer leads to the rows below them.
 // Nor does any target have the rows that the load of a history has read between two cascades.
-func (r *cascadeRepair) findReloads(c *tablescan.Cascade) map[string][]string {
+func (r *cascadeRepair) findReloads(c *reads.Cascade) map[string][]string {
 	flow, _ := r.pipeline.Observe()
 	histories, overtaken, isBlind := map[string][]string{}, map[string][]string{}, false
 	for _, topic := range slices.Compact(slices.Sorted(slices.Values(r.topicsFrom(0)))) {
@@ -115,7 +116,7 @@ func (r *cascadeRepair) findReloads(c *tablescan.Cascade) map[string][]string {
 			case isListed && !flow.Keeps(target, source):
 			case target.Mode == "history":
 				histories[topic] = append(histories[topic], target.Name)
-				if c.IsOvertaken && slices.Contains(c.Loaded, target.Name) && !tablestream.NamesTarget(c.Loading[topic], target.Name) {
+				if c.IsOvertaken && slices.Contains(c.Loaded, target.Name) && !streamformat.NamesTarget(c.Loading[topic], target.Name) {
 					overtaken[topic] = append(overtaken[topic], target.Name)
 				}
 			case slices.Contains(c.Loaded, target.Name):
@@ -137,10 +138,10 @@ func (r *cascadeRepair) findReloads(c *tablescan.Cascade) map[string][]string {
 type cascadeRepair struct {
 	pipeline Pipeline
 	turn     wait.Mutex
-	links    []tablescan.Link
-	loaded   []string          // see tablescan.Cascade
+	links    []reads.Link
+	loaded   []string          // see reads.Cascade
 	loading  map[string]string // likewise
-	outcome  tablescan.Outcome
+	outcome  reads.Outcome
 
 	distrusted  []string // the loaded targets that may have rows which no other target has had
 	lateFailure error    // of such a target; the others are repaired before it is reported
@@ -234,7 +235,7 @@ func (r *cascadeRepair) inSomeTarget(ctx context.Context, topic string, distrust
 	names := r.targetsOf(topic)
 	hasSucceeded, hasWitness := false, r.areOthersRepaired && distrusted != nil
 	for _, name := range names {
-		if hasWitness && (!slices.Contains(distrusted, name) || tablestream.NamesTarget(r.loading[topic], name)) {
+		if hasWitness && (!slices.Contains(distrusted, name) || streamformat.NamesTarget(r.loading[topic], name)) {
 			continue
 		}
 
@@ -291,7 +292,7 @@ func (r *cascadeRepair) targetsOf(topic string) []string {
 // mayBeLoading reports whether a target is loading a table, needs to, or has not said so yet.
 func mayBeLoading(source connectapi.TableStatus, target control.Side, topic string) bool {
 	sink, isReported := target.Tables[topic]
-	return !isReported || sink.NeedsLoad || sink.Loads != "" || tablestream.NamesTarget(source.LoadsFor, target.Name)
+	return !isReported || sink.NeedsLoad || sink.Loads != "" || streamformat.NamesTarget(source.LoadsFor, target.Name)
 }
 
 // changedRows is the result of comparing the rows of a link.
@@ -316,7 +317,7 @@ type linkedRow struct {
 var errTooManyRows = errors.New("the cascade has too many rows")
 
 // compare adds the rows of a link that differ to c.
-func (r *cascadeRepair) compare(ctx context.Context, t *Table, l tablescan.Link, values []tablescan.Tuple, c *changedRows) error {
+func (r *cascadeRepair) compare(ctx context.Context, t *Table, l reads.Link, values []tablescan.Tuple, c *changedRows) error {
 	if err := t.AwaitBarrier(ctx); err != nil { // a row of the parent may still be in the topic
 		return err
 	}
@@ -360,7 +361,7 @@ func (r *cascadeRepair) compare(ctx context.Context, t *Table, l tablescan.Link,
 
 // matchFor returns the match for the rows that refer to some values. Ignoring case costs a scan of the target's table. That is
 // spared for numbers, and for ids such as UUIDs, which are written in one case or the other.
-func matchFor(l tablescan.Link, values []tablescan.Tuple) *tablescan.Match {
+func matchFor(l reads.Link, values []tablescan.Tuple) *tablescan.Match {
 	const minIDBytes = 16 // a shorter text may be a word, such as cafe
 	isWord := func(text []byte) bool {
 		isNumber := len(bytes.Trim(text, "0123456789-")) == 0
@@ -386,9 +387,9 @@ func matchFor(l tablescan.Link, values []tablescan.Tuple) *tablescan.Match {
 }
 
 func (r *cascadeRepair) readLinked(
-	ctx context.Context, t *Table, side tablescan.Client, l tablescan.Link, match *tablescan.Match, seed maphash.Seed,
+	ctx context.Context, t *Table, side reads.Client, l reads.Link, match *tablescan.Match, seed maphash.Seed,
 ) (map[tablescan.Tuple]linkedRow, error) {
-	query := tablescan.Query{Where: match}
+	query := reads.Query{Where: match}
 	for _, c := range t.Definition.Columns {
 		query.Columns = append(query.Columns, c.Name)
 	}
@@ -517,7 +518,7 @@ func (r *cascadeRepair) awaitAllTargets(ctx context.Context) {
 		for _, target := range flow.Targets {
 			t := &Table{pipeline: r.pipeline, key: control.Key{Target: target.Name, Topic: topic}}
 			source := flow.Source.Tables[topic]
-			isLoading := tablestream.NamesTarget(source.LoadsFor, target.Name) // its replay applies the repairs
+			isLoading := streamformat.NamesTarget(source.LoadsFor, target.Name) // its replay applies the repairs
 			isAwaited := !isLoading || slices.Contains(r.outcome.Reloads[topic], target.Name)
 			if len(flow.Targets) > 1 && flow.Keeps(target, source) && isAwaited && t.openSource(ctx) == nil {
 				_ = t.AwaitBarrier(ctx)

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/wait"
 )
@@ -35,15 +35,15 @@ func (p *withLoadedTarget) OpenTarget(ctx context.Context, name string) (connect
 }
 
 // repair runs one attempt, and returns its outcome with the targets that it has opened.
-func (p *withLoadedTarget) repair(t *testing.T, unchecked []string) (tablescan.Outcome, []string) {
-	c := &tablescan.Cascade{
-		Links:       []tablescan.Link{{Whole: []string{"t"}}},
+func (p *withLoadedTarget) repair(t *testing.T, unchecked []string) (reads.Outcome, []string) {
+	c := &reads.Cascade{
+		Links:       []reads.Link{{Whole: []string{"t"}}},
 		Loaded:      []string{"loaded"},
 		MayMoveRows: true,
 		Unchecked:   unchecked,
 	}
 	p.opened = nil
-	if err := RepairCascade(t.Context(), p, tablescan.Client{Scanner: &session{fake: p.fake, isSource: true}}, c, wait.NewMutex()); err != nil {
+	if err := RepairCascade(t.Context(), p, reads.Client{Scanner: &session{fake: p.fake, isSource: true}}, c, wait.NewMutex()); err != nil {
 		t.Fatal(err)
 	}
 	return p.outcome, slices.Compact(p.opened)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 )
 
 // The numbers between the lowest and the highest key are divided into lanes of equal width, and the lanes take turns at giving
@@ -118,7 +119,7 @@ func (c *cutter) hasEnded() bool {
 }
 
 // next returns up to so many pieces that follow each other. It returns none when all keys are cut.
-func (c *cutter) next(ctx context.Context, source tablescan.Client, count int64) (pieces []tablescan.Range, _ error) {
+func (c *cutter) next(ctx context.Context, source reads.Client, count int64) (pieces []tablescan.Range, _ error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.lanes) == 0 {
@@ -144,7 +145,7 @@ func (c *cutter) next(ctx context.Context, source tablescan.Client, count int64)
 }
 
 // findEnd returns the last key of a lane's next piece.
-func (c *cutter) findEnd(ctx context.Context, source tablescan.Client, l *lane) (int64, error) {
+func (c *cutter) findEnd(ctx context.Context, source reads.Client, l *lane) (int64, error) {
 	first, last, rows := l.keys[0], l.keys[1], int64(c.pieceRows)
 	if c.hasUniqueKey && l.keys.IsNarrowerThan(rows) {
 		return last, nil

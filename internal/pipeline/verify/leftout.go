@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -93,7 +94,7 @@ func (v verification) addLargeDocuments(report *api.TableVerification) {
 }
 
 // addVanished adds the left-out rows that a cascade has deleted to c. The rows below them are found by their keys.
-func (r *cascadeRepair) addVanished(ctx context.Context, t *Table, l tablescan.Link, c *changedRows) error {
+func (r *cascadeRepair) addVanished(ctx context.Context, t *Table, l reads.Link, c *changedRows) error {
 	vanished, err := t.findVanished(ctx)
 	if err != nil || len(vanished) == 0 {
 		return err

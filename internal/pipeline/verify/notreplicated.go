@@ -1,7 +1,7 @@
 package verify
 
 import (
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -9,7 +9,7 @@ import (
 // it reads the source through the plugin that replicates it.
 func NotReplicated(conditions []api.ConditionGroup) (messages []string) {
 	for _, group := range conditions {
-		if group.Code == tablestream.CodeNotReplicated {
+		if group.Code == streamformat.CodeNotReplicated {
 			messages = append(messages, group.Messages()...)
 		}
 	}

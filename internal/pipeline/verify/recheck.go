@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -30,7 +31,7 @@ type difference struct {
 // batchSize returns how many keys are rechecked at a time, which bounds the memory of their rows.
 func (t *Table) batchSize() int {
 	const maxValues = 200_000
-	return min(max(maxValues/len(t.Definition.Columns), 1), tablescan.MaxValues)
+	return min(max(maxValues/len(t.Definition.Columns), 1), reads.MaxValues)
 }
 
 // recheck calls each with those of some keys that differ, or that never stop changing.
@@ -62,7 +63,7 @@ type doubtFunc func(source, target map[tablescan.Tuple]found) (bool, error)
 // recheckSuspects is like recheck, but does not believe that a row which a scan has found is gone unless the source has changed
 // it. A database may compare a key in a way that misses it, and a repair would then delete a row that is right. sinceScan has
 // watched since before the scans.
-func (t *Table) recheckSuspects(ctx context.Context, suspects []suspect, sinceScan tablescan.Client, each func(difference)) error {
+func (t *Table) recheckSuspects(ctx context.Context, suspects []suspect, sinceScan reads.Client, each func(difference)) error {
 	return t.recheck(ctx, keysOf(suspects), func(source, target map[tablescan.Tuple]found) (bool, error) {
 		var gone []tablescan.Tuple
 		for _, s := range suspects {
@@ -127,9 +128,9 @@ func (t *Table) readSourceKeys(ctx context.Context, keys []tablescan.Tuple) (row
 
 // readKeys returns what one side has for some keys.
 func (t *Table) readKeys(
-	ctx context.Context, side tablescan.Client, keys []tablescan.Tuple, rowsPerSecond int,
+	ctx context.Context, side reads.Client, keys []tablescan.Tuple, rowsPerSecond int,
 ) (map[tablescan.Tuple]found, error) {
-	query := tablescan.Query{Where: &tablescan.Match{Values: keys}, Abbreviates: true, RowsPerSecond: rowsPerSecond}
+	query := reads.Query{Where: &tablescan.Match{Values: keys}, Abbreviates: true, RowsPerSecond: rowsPerSecond}
 	for _, c := range t.Definition.Columns {
 		query.Columns = append(query.Columns, c.Name)
 	}

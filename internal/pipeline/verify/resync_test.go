@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/calls/migrations"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 )
@@ -184,7 +185,7 @@ func TestRepairsWithoutEffectAreNoticedAfterTheFirstRange(t *testing.T) {
 }
 
 func TestRepairsWithoutEffectAreNoticedAmongTheHighestKeys(t *testing.T) {
-	c := newCompared(8 * tablescan.MaxValues)
+	c := newCompared(8 * reads.MaxValues)
 	c.definition = definition // the table is one range
 	c.ignoredFrom = c.damage(func(id int) bool { return id%6 == 0 }) - 100
 

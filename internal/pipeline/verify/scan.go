@@ -11,6 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 )
 
 // scanOptions say how a table is read.
@@ -70,7 +71,7 @@ func (t *Table) planScan(ctx context.Context, o scanOptions) (*rangeScan, error)
 		return s, nil
 	}
 
-	pieceRows := tablescan.ChunkRows(t.limiter.rowsPerSecond / t.limiter.readers)
+	pieceRows := reads.ChunkRows(t.limiter.rowsPerSecond / t.limiter.readers)
 	c, lowest, err := newCutter(ctx, t, pieceRows)
 	if c == nil {
 		return s, err
@@ -266,7 +267,7 @@ func (s *rangeScan) scanPiece(
 
 // countingRows returns a function that adds digests, and calls onRows when that is due.
 func (s *rangeScan) countingRows(d *digests) func([]byte, uint64) error {
-	step := int64(tablescan.ChunkRows(s.table.limiter.rowsPerSecond))
+	step := int64(reads.ChunkRows(s.table.limiter.rowsPerSecond))
 	due := step
 	return func(key []byte, hash uint64) error {
 		if err := d.add(key, hash); err != nil || d.rows < due {

@@ -2,7 +2,6 @@ package verify
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"maps"
 	"math"
@@ -17,7 +16,9 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -57,12 +58,12 @@ func (s *session) knowsRanges() bool {
 	return s.isSource && !s.isSourceOld || !s.isSource && !s.isTargetOld
 }
 
-func (s *session) planRanges(r *tablescan.Request) (result tablescan.Result, _ error) {
+func (s *session) planRanges(r *reads.Request) (result reads.Result, _ error) {
 	switch {
 	case !s.knowsRanges():
 		return result, errors.New("the plugin has no such operation")
 	case !s.isSource:
-		return tablescan.Result{RangeRows: s.targetRangeRows}, nil
+		return reads.Result{RangeRows: s.targetRangeRows}, nil
 	}
 
 	var places []int64
@@ -79,7 +80,7 @@ func (s *session) planRanges(r *tablescan.Request) (result tablescan.Result, _ e
 }
 
 // scans reports whether a request for digests has a row, and counts that.
-func (s *session) scans(r *tablescan.Request, key string) bool {
+func (s *session) scans(r *reads.Request, key string) bool {
 	keys := tablescan.AllRows()
 	if r.Range != nil && s.knowsRanges() {
 		keys = *r.Range
@@ -243,8 +244,8 @@ type slowSession struct {
 }
 
 func (s slowSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
-	var r tablescan.Request
-	if json.Unmarshal(request, &r) == nil && r.Op == tablescan.OpDigests {
+	var r reads.Request
+	if calls.DecodeRequest(request, &r) == nil && r.Op == reads.OpDigests {
 		if !s.connect(r.RowsPerSecond) {
 			return nil, connectapi.NotConnectedError(errors.New("too many connections"))
 		}

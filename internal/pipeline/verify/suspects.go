@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 )
 
 // The digests give their suspects in the order of hashes. A lookup of such keys would read another page of the source for each
@@ -64,7 +64,7 @@ func (r *scannedRange) forBatches(isWanted func(suspect) bool, each func([]suspe
 		if !isWanted(s) {
 			return nil
 		}
-		if batch = append(batch, s); len(batch) < tablescan.MaxValues {
+		if batch = append(batch, s); len(batch) < reads.MaxValues {
 			return nil
 		}
 		defer func() { batch = nil }()

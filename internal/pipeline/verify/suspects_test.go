@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 )
 
 // rangeWithMissingRows returns a range whose target has none of the source's rows, and the keys of those in ascending order.
@@ -26,7 +27,7 @@ func rangeWithMissingRows(t *testing.T, rows int, padding string) (r *scannedRan
 
 func keysOfBatches(t *testing.T, r *scannedRange) (keys []tablescan.Tuple) {
 	err := r.forBatches(anySuspect, func(batch []suspect) error {
-		if len(batch) > tablescan.MaxValues {
+		if len(batch) > reads.MaxValues {
 			t.Errorf("a batch has %d keys", len(batch))
 		}
 		keys = append(keys, keysOf(batch)...)
@@ -39,7 +40,7 @@ func keysOfBatches(t *testing.T, r *scannedRange) (keys []tablescan.Tuple) {
 }
 
 func TestSuspectsAreRepairedInTheOrderOfTheirKeys(t *testing.T) {
-	r, want := rangeWithMissingRows(t, 2*tablescan.MaxValues+1, "")
+	r, want := rangeWithMissingRows(t, 2*reads.MaxValues+1, "")
 
 	first, second := keysOfBatches(t, r), keysOfBatches(t, r)
 

@@ -12,7 +12,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -33,7 +35,7 @@ type Pipeline interface {
 // Table is a table that is open at its source and in one target. It is not safe for concurrent use, but its two clients may be
 // used at the same time.
 type Table struct {
-	Source, Target tablescan.Client
+	Source, Target reads.Client
 	Definition     *tablestream.Definition
 	Masked         []string // columns
 
@@ -114,7 +116,7 @@ func (t *Table) watch(ctx context.Context) (*Table, error) {
 
 // Close ends both sessions.
 func (t *Table) Close() {
-	for _, client := range []tablescan.Client{t.Source, t.Target} {
+	for _, client := range []reads.Client{t.Source, t.Target} {
 		if client.Scanner != nil {
 			_ = client.Close(context.Background()) // a session has nothing to store
 		}
@@ -239,7 +241,7 @@ func checkState(flow control.Flow, key control.Key) (err error) {
 			return fmt.Errorf("%w: its state is %s: %s", ErrHalted, table.State, table.Cause)
 		case table.State == connectapi.TableDropped && side.Name == "":
 			return fmt.Errorf("%w: the source has dropped the table", tablescan.ErrNoRows)
-		case table.LoadsFor != "" && !tablestream.NamesTarget(table.LoadsFor, key.Target): // it is loaded into other targets
+		case table.LoadsFor != "" && !streamformat.NamesTarget(table.LoadsFor, key.Target): // it is loaded into other targets
 		case table.State == connectapi.TableLoading, table.State == connectapi.TableResyncing:
 			err = tablescan.ErrChanged
 		}

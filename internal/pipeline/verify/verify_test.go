@@ -16,6 +16,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -30,7 +31,7 @@ type fake struct {
 	barrier        int64
 	repaired       int
 	loads          int
-	outcome        tablescan.Outcome // of the last cascade
+	outcome        reads.Outcome // of the last cascade
 
 	definition *tablestream.Definition
 	fakeRanges
@@ -98,34 +99,34 @@ func (*session) Close(context.Context) error { return nil }
 func (s *session) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return tablescan.Serve(ctx, request, func(rows []byte) error {
+	return reads.Handler(s.handle).Serve(ctx, request, func(rows []byte) error {
 		s.mu.Unlock() // their receiver may use other sessions
 		defer s.mu.Lock()
 		return send(rows)
-	}, s.handle)
+	})
 }
 
-func (s *session) handle(_ context.Context, r *tablescan.Request, out *tablescan.Output) (result tablescan.Result, err error) {
+func (s *session) handle(_ context.Context, r *reads.Request, out *reads.Output) (result reads.Result, err error) {
 	switch r.Op {
-	case tablescan.OpOpen:
+	case reads.OpOpen:
 		result.Definition, result.KnowsRanges = s.definition, s.knowsRanges()
-	case tablescan.OpFindKey, tablescan.OpRangeRows:
+	case reads.OpFindKey, reads.OpRangeRows:
 		return s.planRanges(r)
-	case tablescan.OpDigests, tablescan.OpRows:
+	case reads.OpDigests, reads.OpRows:
 		err = s.read(r, out)
-	case tablescan.OpWatch:
+	case reads.OpWatch:
 		s.watchFrom = len(s.changes)
-	case tablescan.OpChanged:
+	case reads.OpChanged:
 		for i, key := range r.Keys {
 			if slices.Contains(s.changes[s.watchFrom:], string(key.Texts()[0])) {
 				result.Changed = append(result.Changed, i)
 			}
 		}
-	case tablescan.OpBarrier:
+	case reads.OpBarrier:
 		if s.barrier, result.Barrier = max(s.barrier, r.Barrier), r.Barrier; s.atBarrier != nil {
 			s.atBarrier()
 		}
-	case tablescan.OpRepair:
+	case reads.OpRepair:
 		for _, key := range r.Keys {
 			id := string(key.Texts()[0])
 			if s.write(id, s.source[id]); s.source[id] == "" || s.hasBrokenLookups && !r.AvoidsLookups {
@@ -134,22 +135,22 @@ func (s *session) handle(_ context.Context, r *tablescan.Request, out *tablescan
 			s.repaired++
 		}
 		maps.DeleteFunc(s.source, func(_, value string) bool { return value == "" })
-	case tablescan.OpEndCascade:
+	case reads.OpEndCascade:
 		s.outcome = r.Outcome
-	case tablescan.OpLoad:
+	case reads.OpLoad:
 		s.target, s.loads = maps.Clone(s.source), s.loads+1
 	}
 	return result, err
 }
 
-func (s *session) read(r *tablescan.Request, out *tablescan.Output) error {
+func (s *session) read(r *reads.Request, out *reads.Output) error {
 	rows := s.target
 	if s.isSource {
 		rows = s.source
 	} else if s.afterTargetRead != nil {
 		defer s.afterTargetRead()
 	}
-	if s.isSource && r.Op == tablescan.OpRows && r.AvoidsLookups {
+	if s.isSource && r.Op == reads.OpRows && r.AvoidsLookups {
 		s.fullReadRates = append(s.fullReadRates, r.RowsPerSecond)
 	}
 	filter, err := out.Begin(s.definition)
@@ -159,7 +160,7 @@ func (s *session) read(r *tablescan.Request, out *tablescan.Output) error {
 
 	var row tablescan.Row
 	for key, value := range rows {
-		if r.Op == tablescan.OpDigests && !s.scans(r, key) {
+		if r.Op == reads.OpDigests && !s.scans(r, key) {
 			continue
 		}
 		row.Reset()

@@ -14,7 +14,7 @@ const (
 	maxTableTextBytes = 256     // of a topic, a name and an approval
 	maxCausesBytes    = 1 << 20 // of all causes and loads; further ones are cut to shortCauseBytes
 	shortCauseBytes   = 100
-	maxColumnsBytes   = 8 << 10 // see tablestream.ColumnReport
+	maxColumnsBytes   = 8 << 10 // see streamformat.ColumnReport
 )
 
 // encodeTables returns the message of a list. Of one that is too long it has enough for the worker to refuse it, since a

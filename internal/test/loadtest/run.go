@@ -14,6 +14,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // TargetName is the name to which loads are addressed.
@@ -90,11 +92,11 @@ func newWorld(t *testing.T, o Options, target Target, random *rand.Rand) *world 
 		db:      newDatabase(random),
 		target:  target,
 		config: map[string]string{
-			"topic.prefix":         o.Prefix,
-			tablestream.DetailsKey: o.Details,
-			tablestream.EnabledKey: "true",
-			tablestream.LoadsKey:   tablestream.InRanges,
-			tablestream.RulesKey:   rules,
+			"topic.prefix":        o.Prefix,
+			streamspec.DetailsKey: o.Details,
+			streamspec.EnabledKey: "true",
+			streamspec.LoadsKey:   streamspec.InRanges,
+			streamspec.RulesKey:   rules,
 		},
 		settings: load.Settings{
 			Targets:      []load.Target{{Name: TargetName}},
@@ -146,9 +148,9 @@ func (w *world) disturb(random *rand.Rand) {
 
 func (w *world) resync(tables ...string) {
 	w.t.Log("a user resyncs", tables)
-	s := tablestream.Signal{Action: tablestream.ActionLoad}
+	s := streamformat.Signal{Action: streamformat.ActionLoad}
 	for _, table := range tables {
-		s.Topics = append(s.Topics, tablestream.TopicOf(w.Prefix, tablestream.Name{Namespace: namespace, Table: table}))
+		s.Topics = append(s.Topics, streamformat.TopicOf(w.Prefix, tablestream.Name{Namespace: namespace, Table: table}))
 	}
 	w.signal(s)
 }
@@ -173,12 +175,12 @@ func (w *world) settle() {
 			if s.NeedsLoad && w.barrier >= wanted {
 				w.t.Logf("%s needs a load: %s", s.Table, s.Cause)
 				topics, targets := []string{s.Topic}, []string{TargetName}
-				w.signal(tablestream.Signal{Action: tablestream.ActionLoad, Topics: topics, Targets: targets})
+				w.signal(streamformat.Signal{Action: streamformat.ActionLoad, Topics: topics, Targets: targets})
 				wanted = w.barrier + 1
 			}
 		}
 		w.barrier, signalAt = w.barrier+1, time.Now().Add(signalInterval)
-		w.signal(tablestream.Signal{Action: tablestream.ActionBarrier, Barrier: w.barrier})
+		w.signal(streamformat.Signal{Action: streamformat.ActionBarrier, Barrier: w.barrier})
 	}
 
 	w.mu.Lock()

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -168,12 +168,12 @@ func (w *world) deliver(batch *connectapi.Batch, directory *connectapi.Directory
 	rows := connectapi.NewRows(batch.Encoded(), batch.Base(), directory)
 	for row := new(connectapi.RawRow); rows.Next(row); {
 		value := slices.Clone(row.Value.Encoded())
-		if !tablestream.IsRecord(value) {
+		if !streamformat.IsRecord(value) {
 			w.append(row.Route.Topic, row.Key.Encoded(), value)
 			continue
 		}
 
-		if r, err := tablestream.Decode(value, nil); err == nil && r.Ranges != nil {
+		if r, err := streamformat.Decode(value, nil); err == nil && r.Ranges != nil {
 			w.t.Logf("%s: load %d at %v: %s %v", r.Definition.Name, r.Generation, r.Position, r.Ranges.Step, r.Ranges.Ranges)
 		}
 		w.check(w.target.Append(row.Route.Topic, value))
@@ -192,8 +192,8 @@ func (w *world) append(topic string, key, value []byte) {
 	})
 }
 
-func (w *world) signal(s tablestream.Signal) {
-	text, err := json.Marshal(map[string]any{"type": tablestream.SignalType, "data": s})
+func (w *world) signal(s streamformat.Signal) {
+	text, err := json.Marshal(map[string]any{"type": streamformat.SignalType, "data": s})
 	w.check(err)
 	w.append(w.Prefix+"-signal", []byte(w.Prefix), text)
 }

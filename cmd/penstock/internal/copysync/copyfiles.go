@@ -23,10 +23,10 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -213,7 +213,7 @@ func (r *copyRun) checkSingleFiles(file api.Pipeline, plan api.PipelinePlan) err
 		var names []string
 		for _, t := range plan.Tables {
 			if pipelinefile.HasServers(file) {
-				t.Name, _ = tablestream.CutPartName(t.Name)
+				t.Name, _ = streamspec.CutPartName(t.Name)
 			}
 			if _, isTaken := t.Targets[target]; isTaken && !slices.Contains(names, t.Name) {
 				names = append(names, t.Name)

@@ -15,10 +15,10 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/logins"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -186,6 +186,6 @@ func (o copyOptions) withTargetSchema(p api.Pipeline) (api.Pipeline, error) {
 		}
 	}
 	return pipelinefile.EditSources(p, func(_ string, s *api.PipelineSource) {
-		s.Config = pipelineclient.WithSetting(s.Config, tablestream.NamespaceKey, o.targetSchema)
+		s.Config = pipelineclient.WithSetting(s.Config, streamspec.NamespaceKey, o.targetSchema)
 	}), nil
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -124,7 +124,7 @@ func summarizeCopy(status api.PipelineStatus, took time.Duration) string {
 		}
 		rows += most
 		if len(t.Targets) > 0 { // the parts of several servers count as one table
-			tables[strings.TrimSuffix(t.Name, tablestream.PartName("", t.Server))] = true
+			tables[strings.TrimSuffix(t.Name, streamspec.PartName("", t.Server))] = true
 		}
 	}
 	return fmt.Sprintf("Copied %s with %s in %.1f s.\n", english.Plural(len(tables), "table", ""), english.Plural(int(rows), "row", ""),

@@ -18,10 +18,10 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/addresses"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/installation"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -72,7 +72,7 @@ func (o copyOptions) checkAdding(p api.Pipeline) error {
 		case !systemOf(t.URL).IsSQL():
 			return exit.UsageErrorf("--%s needs PostgreSQL, MySQL, MariaDB or SQLite as the target. "+
 				"To keep another target up to date, use penstock sync", mode)
-		case cmp.Or(t.Schema, tablestream.RowsSchema) != tablestream.RowsSchema || len(t.Types) > 0:
+		case cmp.Or(t.Schema, streamspec.RowsSchema) != streamspec.RowsSchema || len(t.Types) > 0:
 			return exit.UsageErrorf("with --%s, tables keep their definitions: leave out --schema, --types and types", mode)
 		case systemOf(t.URL) == installation.SQLite && isSameDatabase(p.Source.URL, t.URL):
 			return exit.UsageErrorf("the target is the source's own file. Use INSERT INTO … SELECT in SQLite")
@@ -169,8 +169,8 @@ func ownTables(file api.Pipeline, plan api.PipelinePlan) (problems []string) {
 	for _, t := range plan.Tables {
 		for _, target := range t.Targets {
 			if pipelinefile.HasServers(file) {
-				t.Name, _ = tablestream.CutPartName(t.Name)
-				target.Table, _ = tablestream.CutPartName(target.Table)
+				t.Name, _ = streamspec.CutPartName(t.Name)
+				target.Table, _ = streamspec.CutPartName(target.Table)
 			}
 
 			isRead := func(source string) bool {
@@ -241,7 +241,7 @@ func countTables(file api.Pipeline, status api.PipelineStatus) int {
 	names := map[string]bool{}
 	for _, t := range status.Tables {
 		if pipelinefile.HasServers(file) {
-			t.Name, _ = tablestream.CutPartName(t.Name)
+			t.Name, _ = streamspec.CutPartName(t.Name)
 		}
 		if len(t.Targets) > 0 {
 			names[t.Name] = true

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/connectors"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // checkReplicas names the topics of pipelines that have fewer replicas than the workers' own.
@@ -32,7 +32,7 @@ func (d *doctor) checkReplicas(ctx context.Context, brokerCount int) {
 
 	for _, name := range slices.Sorted(maps.Keys(d.connectors)) {
 		info := d.connectors[name].Info
-		if info == nil || info.Type != "source" || info.Config[tablestream.EnabledKey] != "true" {
+		if info == nil || info.Type != "source" || info.Config[streamspec.EnabledKey] != "true" {
 			continue
 		}
 		prefix := info.Config["topic.prefix"]

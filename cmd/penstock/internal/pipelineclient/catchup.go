@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -262,7 +262,7 @@ func (g *CatchUpGoal) Check(status api.PipelineStatus, now time.Time) (isOver bo
 	// These are mistakes in the file, which only the running pipeline can see.
 	for _, connector := range append([]api.PipelineConnector{status.Source}, status.Targets...) {
 		for _, c := range connector.Conditions {
-			if c.Code == "pattern-unmatched" || c.Code == tablestream.CodeRuleUnmatched && (!isListed || c.Severity == "error") {
+			if c.Code == "pattern-unmatched" || c.Code == streamformat.CodeRuleUnmatched && (!isListed || c.Severity == "error") {
 				problems = append(problems, c.Message)
 			}
 		}
@@ -297,22 +297,22 @@ func canCarryBarrier(source *api.TableState) bool {
 	return source != nil && source.State != api.TablePaused && source.State != api.TableFailed
 }
 
-func isReplaced(c api.ConditionGroup) bool { return c.Code == tablestream.CodeSourceReplaced }
+func isReplaced(c api.ConditionGroup) bool { return c.Code == streamformat.CodeSourceReplaced }
 
-func isCascadeFailure(c api.ConditionGroup) bool { return c.Code == tablestream.CodeCascadeFailed }
+func isCascadeFailure(c api.ConditionGroup) bool { return c.Code == streamformat.CodeCascadeFailed }
 
 // checkConnector returns why a connector is given up, or "".
 func (g *CatchUpGoal) checkConnector(c api.PipelineConnector, now time.Time) string {
 	if at := slices.IndexFunc(c.Conditions, isReplaced); at >= 0 {
-		if g.lasted(c.Connector, tablestream.CodeSourceReplaced, now) >= failedTablePatience {
+		if g.lasted(c.Connector, streamformat.CodeSourceReplaced, now) >= failedTablePatience {
 			return "is paused: " + c.Conditions[at].Message
 		}
 		return ""
 	}
 
 	if at := slices.IndexFunc(c.Conditions, isCascadeFailure); at < 0 {
-		delete(g.since, [2]string{c.Connector, tablestream.CodeCascadeFailed})
-	} else if g.lasted(c.Connector, tablestream.CodeCascadeFailed, now) >= UnreachablePatience {
+		delete(g.since, [2]string{c.Connector, streamformat.CodeCascadeFailed})
+	} else if g.lasted(c.Connector, streamformat.CodeCascadeFailed, now) >= UnreachablePatience {
 		return "says that " + c.Conditions[at].Message
 	}
 

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -156,7 +156,7 @@ func WarningsOf(status api.PipelineStatus) (warnings []string) {
 			switch {
 			case RepeatsCause(condition):
 				messages = nil
-			case condition.Severity == "info" && condition.Code != tablestream.CodeNotReplicated && condition.Code != api.CodeLoadsInBlocks:
+			case condition.Severity == "info" && condition.Code != streamformat.CodeNotReplicated && condition.Code != api.CodeLoadsInBlocks:
 				messages = nil
 			case condition.Severity == "error": // the line of each table has its cause
 				messages = messages[:1]

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -42,7 +42,7 @@ func (g *CatchUpGoal) checkServers(status api.PipelineStatus, now time.Time) (is
 
 // matchesPart is like matchesTable, but also takes a pattern such as orders@eu for the part of one server.
 func matchesPart(pattern string, table api.PipelineTable) bool {
-	suffix := tablestream.PartName("", table.Server)
+	suffix := streamspec.PartName("", table.Server)
 	return matchesTable(strings.TrimSuffix(pattern, suffix), strings.TrimSuffix(table.Name, suffix))
 }
 
@@ -63,7 +63,7 @@ func statusOfServer(status api.PipelineStatus, source api.PipelineConnector) api
 // MayConcern reports whether one of some patterns could match a table of a server.
 func MayConcern(patterns []string, server string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		_, named := tablestream.CutPartName(pattern)
+		_, named := streamspec.CutPartName(pattern)
 		return named == "" || named == server
 	})
 }

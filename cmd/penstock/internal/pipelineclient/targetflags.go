@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -48,9 +48,9 @@ func (f TargetFlags) check() error {
 	switch {
 	case f.Changes != "" && f.Changes != "log" && f.Changes != pollspec.Poll:
 		return exit.UsageErrorf("--changes must be log or poll")
-	case !slices.Contains([]string{"", tablestream.RowsSchema, tablestream.FullSchema, tablestream.DatabaseSchema}, f.Schema):
+	case !slices.Contains([]string{"", streamspec.RowsSchema, streamspec.FullSchema, streamspec.DatabaseSchema}, f.Schema):
 		return exit.UsageErrorf("--schema must be rows, full or database. To choose the tables of one schema, use --tables 'NAME.*'")
-	case f.consistency != "" && f.consistency != tablestream.TableConsistency && f.consistency != tablestream.Transactional:
+	case f.consistency != "" && f.consistency != streamspec.TableConsistency && f.consistency != streamspec.Transactional:
 		return exit.UsageErrorf("--consistency must be table or transactional")
 	}
 	return nil

@@ -17,8 +17,8 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -303,10 +303,10 @@ func describeVerified(last *api.LastVerified) string {
 
 // checkSameOptions returns an error that names the first option in which a stored target differs from what was given for it.
 func checkSameOptions(given, stored api.PipelineTarget) error {
-	if schema := cmp.Or(stored.Schema, tablestream.RowsSchema); given.Schema != "" && given.Schema != schema {
+	if schema := cmp.Or(stored.Schema, streamspec.RowsSchema); given.Schema != "" && given.Schema != schema {
 		return fmt.Errorf("schema: %s", schema)
 	}
-	if consistency := cmp.Or(stored.Consistency, tablestream.TableConsistency); given.Consistency != "" && given.Consistency != consistency {
+	if consistency := cmp.Or(stored.Consistency, streamspec.TableConsistency); given.Consistency != "" && given.Consistency != consistency {
 		return fmt.Errorf("consistency: %s", consistency)
 	}
 	return nil

@@ -9,12 +9,12 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/connectors/mysql/internal/values"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Settings is a checked configuration.
@@ -125,7 +125,7 @@ func (s *Settings) TakesGlobalLock() bool {
 // ValueOptions returns how values are sent. Problems with values are ignored until the caller sets the callbacks.
 func (s *Settings) ValueOptions(dialect schema.Dialect) *values.Options {
 	originals := values.NoOriginals
-	if s.IsReplica && s.SendsOriginals && s.ReplicaSchema == tablestream.FullSchema {
+	if s.IsReplica && s.SendsOriginals && s.ReplicaSchema == streamspec.FullSchema {
 		originals = values.OriginalsOfFullSchema
 	} else if s.IsReplica {
 		originals = values.OriginalsOfLosses

@@ -5,13 +5,13 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/dialect"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/mysql"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/postgresql"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/rowwriter"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/sqlite"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // This is the only file outside the dialects' own packages that tells them apart. boundary_test.go checks that.
@@ -30,7 +30,7 @@ func newDialect(cfg Config, w *rowwriter.Writer) (d dialect.Dialect, err error) 
 	}
 
 	if mode := cfg.Replica.Mode; w.HasFullSchema && mode != "" && mode != replica.Mirror {
-		return nil, connectapi.ConfigErrorf(tablestream.SchemaKey, "the full schema needs the mode mirror, since the past rows "+
+		return nil, connectapi.ConfigErrorf(streamspec.SchemaKey, "the full schema needs the mode mirror, since the past rows "+
 			"of the mode %s would violate the source's constraints. Remove one of the two settings", mode)
 	}
 	return d, err

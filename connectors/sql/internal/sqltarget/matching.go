@@ -13,7 +13,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/sql/internal/catalog"
 	"github.com/penstockio/penstock/connectors/sql/internal/cells"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/dialect"
@@ -21,6 +20,7 @@ import (
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/store"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // matching says how the rows of a copy go into a table of the user.
@@ -182,7 +182,7 @@ func (m *matching) findColumns(ctx context.Context) (problem error) {
 	for i, c := range m.Table.Columns {
 		found := m.Present.Column(c.Name)
 		switch {
-		case c.Role != "", found == nil && c.Name == tablestream.ShardColumn:
+		case c.Role != "", found == nil && c.Name == streamspec.ShardColumn:
 			continue
 		case found == nil:
 			return m.errNoColumn(c.Name, "Rename the source's column, leave it out, or add it to the table")

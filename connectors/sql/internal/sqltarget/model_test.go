@@ -10,10 +10,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/sql/internal/dbtest"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/postgresql"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -41,7 +41,7 @@ func onEach(t *testing.T, test func(t *testing.T, db *database), dialects ...sql
 var replicaSeeds = flag.Uint64("replica.seeds", 1, "how many seeds the model of replicas runs with in each mode")
 
 func (db *database) replicaTarget(t *testing.T) replica.Target {
-	return db.replicaTargetWith(t, tablestream.TableConsistency)
+	return db.replicaTargetWith(t, streamspec.TableConsistency)
 }
 
 func (db *database) replicaTargetWith(t *testing.T, consistency string) replica.Target {
@@ -105,7 +105,7 @@ func TestReplicasEqualTheirSources(t *testing.T) {
 
 func TestReadersOfTransactionalReplicasSeeOnlyStatesOfTheSource(t *testing.T) {
 	onEach(t, func(t *testing.T, db *database) {
-		open := func(t *testing.T) replica.Target { return db.replicaTargetWith(t, tablestream.Transactional) }
+		open := func(t *testing.T) replica.Target { return db.replicaTargetWith(t, streamspec.Transactional) }
 		for seed := range *replicaSeeds {
 			replicatest.Run(t, 100+seed, replicatest.System{Open: open, Read: db.readReplica, Steps: 60})
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/test/golden"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
@@ -303,7 +304,7 @@ func (s *script) types() {
 			Field("srid", connectapi.OptionalInt32Schema).MustBuild(),
 	}
 
-	for _, schema := range []string{"rows", tablestream.FullSchema} {
+	for _, schema := range []string{"rows", streamspec.FullSchema} {
 		s.begin("Types with the schema "+schema, Config{Schema: schema})
 		for _, of := range schemas {
 			usual, compact := field("c", of), field("c", of)
@@ -428,7 +429,7 @@ func (s *script) scopes() {
 	var row tablescan.Row
 	row.Add(append(row.Buffer(), '1'))
 	d := &tablestream.Definition{Columns: []tablestream.Column{{Name: "id", Schema: tablestream.Schema{Schema: integer}}}, Key: []int{0}}
-	f, err := new(tablescan.Request).Filter(d, &tablescan.Match{Values: []tablescan.Tuple{tablescan.Tuple(row.AppendKey(nil, d.Key))}})
+	f, err := tablescan.NewFilter(d, &tablescan.Match{Values: []tablescan.Tuple{tablescan.Tuple(row.AppendKey(nil, d.Key))}})
 	must(s.t, err)
 	s.scan(referred, f)
 }
@@ -532,7 +533,7 @@ func (s *script) groups() {
 }
 
 func (s *script) wholeTransactions() {
-	s.begin("Whole transactions", Config{Consistency: tablestream.Transactional})
+	s.begin("Whole transactions", Config{Consistency: streamspec.Transactional})
 	var tables []*replica.Table
 	for _, n := range upTo(4) {
 		tables = append(tables, s.table(fmt.Sprint("whole_", n), keyField("id", integer), field("place", integer), field("size", integer)))
@@ -585,7 +586,7 @@ func (s *script) createFull(t *replica.Table, structure *tablestream.Structure) 
 }
 
 func (s *script) fullSchema() {
-	s.begin("The full schema", Config{Schema: tablestream.FullSchema})
+	s.begin("The full schema", Config{Schema: streamspec.FullSchema})
 	parents, children := s.table("parents", keyField("id", integer), field("size", integer)), s.keylessTable("children")
 	ofSize := tablestream.Expression{SQL: "(size)", Columns: []string{"size"}}
 	ofParents := &tablestream.Structure{
@@ -641,7 +642,7 @@ func (s *script) partitions() {
 		return
 	}
 
-	s.begin("Partitions", Config{Schema: tablestream.FullSchema})
+	s.begin("Partitions", Config{Schema: streamspec.FullSchema})
 	t := s.table("parted", keyField("id", integer))
 	t.Layout = "by id"
 	structure := &tablestream.Structure{Table: t.Name, Dialect: tablestream.PostgreSQL, Partitioning: &tablestream.Partitioning{
@@ -661,7 +662,7 @@ func (s *script) partitions() {
 }
 
 func (s *script) wayBack() {
-	s.begin("The way back", Config{Attaches: true, Schema: tablestream.FullSchema, Consistency: tablestream.Transactional})
+	s.begin("The way back", Config{Attaches: true, Schema: streamspec.FullSchema, Consistency: streamspec.Transactional})
 	s.MustExec("CREATE TABLE old (id BIGINT PRIMARY KEY, size BIGINT, note VARCHAR(20), at TIMESTAMP NULL)")
 	t, altered := s.table("old", keyField("id", integer)), s.table("old", keyField("id", integer), field("size", integer))
 	t.IsPrepared, t.IsFallback, altered.IsPrepared, altered.IsFallback = true, true, true, true

@@ -78,7 +78,7 @@ type Barrier struct {
 	Number     int64 `json:"number"`
 }
 
-// Keys are at most tablescan.MaxValues keys of a table.
+// Keys are at most reads.MaxValues keys of a table.
 type Keys struct {
 	Generation int64             `json:"generation"`
 	Keys       []tablescan.Tuple `json:"keys"`
@@ -86,7 +86,7 @@ type Keys struct {
 	// Existing says that a scan has found rows with these keys. If a lookup finds none, the key gets no delete.
 	Existing bool `json:"existing,omitempty"`
 
-	AvoidsLookups bool `json:"avoids_lookups,omitempty"`  // see tablescan.Client
+	AvoidsLookups bool `json:"avoids_lookups,omitempty"`  // see reads.Client
 	RowsPerSecond int  `json:"rows_per_second,omitempty"` // that a repair reads in the source; 0: there is no limit
 }
 

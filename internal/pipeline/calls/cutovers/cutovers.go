@@ -3,6 +3,7 @@ package cutovers
 
 import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 )
 
@@ -32,7 +33,7 @@ var (
 
 // Activity shows whether somebody writes to the source.
 type Activity struct {
-	Activity tablescan.Activity `json:"activity"`
+	Activity Writes `json:"activity"`
 
 	// OpenTransaction describes an open transaction that has written rows, if the database does not say of which tables.
 	OpenTransaction string `json:"open_transaction,omitempty"`
@@ -49,4 +50,16 @@ type Sequences struct {
 // Gaps has what the tables of a target lack.
 type Gaps struct {
 	Gaps []tablescan.SchemaGap `json:"gaps,omitempty"`
+}
+
+// Writes counts what was written to the tables of a source. Two are equal if no change was committed in between, and the
+// source's task was not restarted.
+type Writes struct {
+	Task      int64            `json:"task"` // tells the task from earlier ones
+	Changes   int64            `json:"changes"`
+	LastTable tablestream.Name `json:"last_table,omitzero"` // that has had a change
+	Schema    uint64           `json:"schema"`              // a hash of all tables' names, columns, indexes and constraints
+
+	// OpenTable is a table that a transaction has written which is still open, if the database shows that.
+	OpenTable tablestream.Name `json:"open_table,omitzero"`
 }

@@ -4,7 +4,6 @@ package plans
 import (
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 )
 
@@ -21,14 +20,14 @@ var (
 
 // Request describes the state from which a plan starts.
 type Request struct {
-	Plan tablescan.PlanRequest `json:"plan"`
+	Plan PlanRequest `json:"plan"`
 }
 
 // Source is the result of [OfSource].
 type Source struct {
-	Plan      tablescan.SourcePlan `json:"plan"`
-	RoundTrip time.Duration        `json:"round_trip,omitempty"`
-	Renames   Renames              `json:"renames,omitzero"`
+	Plan      SourcePlan    `json:"plan"`
+	RoundTrip time.Duration `json:"round_trip,omitempty"`
+	Renames   Renames       `json:"renames,omitzero"`
 
 	WhyUnseen string `json:"why_unseen,omitempty"` // with the full schema, as in cutovers.Activity
 }
@@ -41,8 +40,8 @@ type Renames struct {
 
 // Target is the result of [OfTarget].
 type Target struct {
-	Replicas  map[string]tablescan.PlannedReplica `json:"replicas,omitempty"` // by topic, without the tables that the sink ignores
-	RoundTrip time.Duration                       `json:"round_trip,omitempty"`
+	Replicas  map[string]PlannedReplica `json:"replicas,omitempty"` // by topic, without the tables that the sink ignores
+	RoundTrip time.Duration             `json:"round_trip,omitempty"`
 }
 
 // Samples says how many documents of each kind are wanted.
@@ -52,5 +51,5 @@ type Samples struct {
 
 // Documents is the result of [OfDocuments].
 type Documents struct {
-	Preview tablescan.Preview `json:"preview"`
+	Preview Preview `json:"preview"`
 }

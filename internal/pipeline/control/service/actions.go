@@ -10,11 +10,11 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/worker/topics"
@@ -80,7 +80,7 @@ func (e *editor) ResumePipeline(ctx context.Context, name string, request api.Pi
 		}
 
 		flow := e.flows.observe(e.flows.membersOf(before))
-		isIntact := func(source string) bool { return !e.hasCondition(source, tablestream.CodeSourceReplaced) }
+		isIntact := func(source string) bool { return !e.hasCondition(source, streamformat.CodeSourceReplaced) }
 		if replaced := slices.DeleteFunc(sourcesOf(before), isIntact); len(replaced) > 0 || request.AcceptsReplacedSource {
 			if err := e.acceptSource(ctx, before, replaced, request); err != nil {
 				return err
@@ -99,7 +99,7 @@ func (e *editor) ResumePipeline(ctx context.Context, name string, request api.Pi
 			}
 		}
 		for topics := range slices.Chunk(paused, 1000) {
-			signal := tablestream.Signal{Action: tablestream.ActionResume, Topics: topics}
+			signal := streamformat.Signal{Action: streamformat.ActionResume, Topics: topics}
 			if err := e.flows.signal(ctx, before, signal); err != nil {
 				return err
 			}
@@ -143,7 +143,7 @@ func (e *editor) acceptSource(ctx context.Context, p topics.Pipeline, replaced [
 	}
 
 	for _, source := range replaced {
-		if err := e.flows.send(ctx, p.Connectors[source], tablestream.Signal{Action: tablestream.ActionResume}); err != nil {
+		if err := e.flows.send(ctx, p.Connectors[source], streamformat.Signal{Action: streamformat.ActionResume}); err != nil {
 			return err
 		}
 	}
@@ -216,7 +216,7 @@ func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.Pi
 			}
 		}
 
-		resync := func(signals ...tablestream.Signal) error {
+		resync := func(signals ...streamformat.Signal) error {
 			began := time.Now()
 			if err := e.flows.signal(ctx, p, signals...); err != nil || request.Compares || len(targets) < len(flow.Targets) {
 				return err
@@ -224,7 +224,7 @@ func (e *editor) ResyncPipeline(ctx context.Context, name string, request api.Pi
 			return e.deleteFixedConditions(ctx, p, flow, tables, began)
 		}
 		if len(request.Tables) == 0 {
-			signal := tablestream.Signal{Action: tablestream.ActionLoad, Targets: request.Targets, Reason: control.UserReason}
+			signal := streamformat.Signal{Action: streamformat.ActionLoad, Targets: request.Targets, Reason: control.UserReason}
 			signal.MayCompare = request.Compares
 			return resync(signal)
 		}

@@ -6,8 +6,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/control"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -48,13 +49,13 @@ func TestAReplacedSourceGoesOnOnlyIfItIsAccepted(t *testing.T) {
 		accept := api.PipelineRequest{AcceptsReplacedSource: true}
 		w.contains(errorOf(w.leader.ResumePipeline(w.ctx, "shop", accept)), "does not look restored")
 		w.change(func() {
-			w.conditions = map[string][]api.ConditionGroup{"shop.source": {{Code: tablestream.CodeSourceReplaced}}}
+			w.conditions = map[string][]api.ConditionGroup{"shop.source": {{Code: streamformat.CodeSourceReplaced}}}
 		})
 
 		w.contains(errorOf(w.leader.ResumePipeline(w.ctx, "shop", everything)), "--accept-replaced-source")
 		must(w.leader.ResumePipeline(w.ctx, "shop", accept))
 
-		w.equal("signals", w.happened("signal"), tablestream.ActionResume)
+		w.equal("signals", w.happened("signal"), streamformat.ActionResume)
 	})
 }
 
@@ -72,15 +73,15 @@ func TestAResyncLoadsAndSkipsOnlyWhatItNames(t *testing.T) {
 		time.Sleep(2 * loadTime)
 
 		w.equal("loads", w.loads(), "[a/items:1 a/orders:1 b/items:1 b/orders:2]")
-		w.equal("skipped in a", w.connector("a").Config[tablestream.SkippedKey], "")
-		w.contains(w.connector("b").Config[tablestream.SkippedKey], `"before":7`)
+		w.equal("skipped in a", w.connector("a").Config[streamspec.SkippedKey], "")
+		w.contains(w.connector("b").Config[streamspec.SkippedKey], `"before":7`)
 	})
 }
 
 func TestOnlyTargetsThatAdoptRenewTheirClaims(t *testing.T) {
 	withShop(t, func(w *world) {
 		claim := func(target string) int64 {
-			return must(tablestream.ParseClaim(w.connector(target).Config[tablestream.ClaimKey])).Millis
+			return must(streamformat.ParseClaim(w.connector(target).Config[streamformat.ClaimKey])).Millis
 		}
 		first := claim("a")
 		must(w.leader.PausePipeline(w.ctx, "shop", everything))
@@ -116,15 +117,15 @@ func TestAColumnBeyondTheEndOfAReportCanBeApproved(t *testing.T) {
 			return errorOf(w.leader.ApproveColumns(w.ctx, "shop", api.PipelineRequest{Tables: []string{table}, Columns: []string{"z"}}))
 		}
 		w.change(func() {
-			listed := []tablestream.WaitingColumn{{Name: "a"}}
-			w.tables["items"].Columns = tablestream.ColumnReport{Waiting: listed}.Encode()
-			w.tables["orders"].Columns = tablestream.ColumnReport{Waiting: listed, MoreWaiting: 200}.Encode()
+			listed := []streamformat.WaitingColumn{{Name: "a"}}
+			w.tables["items"].Columns = streamformat.ColumnReport{Waiting: listed}.Encode()
+			w.tables["orders"].Columns = streamformat.ColumnReport{Waiting: listed, MoreWaiting: 200}.Encode()
 		})
 
 		w.equal("unlisted columns", w.status().Tables[1].MoreWaitingColumns, 200)
 		w.contains(approve("items"), `No column "z" waits`)
 		w.equal("approval", approve("orders"), nil)
-		w.equal("signals", w.happened("signal"), tablestream.ActionApprove)
+		w.equal("signals", w.happened("signal"), streamformat.ActionApprove)
 	})
 }
 

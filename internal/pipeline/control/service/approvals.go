@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/errs"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -29,13 +29,13 @@ func (e *editor) ApproveColumns(ctx context.Context, name string, request api.Pi
 			return err
 		}
 
-		var signals []tablestream.Signal
+		var signals []streamformat.Signal
 		unknown := slices.Clone(request.Columns)
 		for _, table := range tables {
-			signal := tablestream.Signal{Action: tablestream.ActionApprove, Topics: []string{table.Topic}}
-			report := tablestream.DecodeColumnReport(table.Columns)
+			signal := streamformat.Signal{Action: streamformat.ActionApprove, Topics: []string{table.Topic}}
+			report := streamformat.DecodeColumnReport(table.Columns)
 			for _, column := range request.Columns {
-				isListed := slices.ContainsFunc(report.Waiting, func(c tablestream.WaitingColumn) bool { return c.Name == column })
+				isListed := slices.ContainsFunc(report.Waiting, func(c streamformat.WaitingColumn) bool { return c.Name == column })
 				if isListed || report.MoreWaiting > 0 {
 					signal.Columns = append(signal.Columns, column)
 					unknown = slices.DeleteFunc(unknown, func(name string) bool { return name == column })

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/verify"
 	"github.com/penstockio/penstock/internal/wait"
@@ -87,7 +87,7 @@ func (f *cascadeFollower) startNextRepair(ctx context.Context, p topics.Pipeline
 		f.closeIdleReaders(0)
 		return err
 	}
-	session := tablescan.Client{Scanner: scanner}
+	session := reads.Client{Scanner: scanner}
 	end := func() {
 		_ = session.Close(context.WithoutCancel(ctx)) // it has nothing to store
 		<-f.slots
@@ -126,7 +126,7 @@ func (f *cascadeFollower) open(p topics.Pipeline) *localPipeline {
 }
 
 // awaitCascade stops the processes that read the targets, unless the next cascade comes soon.
-func (f *cascadeFollower) awaitCascade(ctx context.Context, session tablescan.Client) (*tablescan.Cascade, error) {
+func (f *cascadeFollower) awaitCascade(ctx context.Context, session reads.Client) (*reads.Cascade, error) {
 	waiting, cancel := context.WithCancel(ctx)
 	var closing sync.WaitGroup
 	defer closing.Wait()

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -41,7 +41,7 @@ func (e *editor) renewClaims(ctx context.Context, name string, request api.Pipel
 				continue
 			}
 
-			config[tablestream.ClaimKey] = control.NewClaim(before.File, target, config[tablestream.ClaimKey], time.Now())
+			config[streamformat.ClaimKey] = control.NewClaim(before.File, target, config[streamformat.ClaimKey], time.Now())
 			after.Connectors[connector], result.Result = config, "resumed"
 		}
 		return e.store(ctx, before, after)
@@ -55,7 +55,7 @@ func (e *editor) takesClaims(config map[string]string) bool {
 	if keys == nil {
 		return true
 	}
-	_, exists := keys.Key(tablestream.ClaimKey)
+	_, exists := keys.Key(streamformat.ClaimKey)
 	return exists
 }
 

@@ -12,8 +12,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/control"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -28,7 +29,7 @@ const (
 // model is what the connectors of the pipeline do. The source carries out its signals in their order. A new table in a target needs
 // a load, and a table commits no barrier while it is being loaded.
 type model struct {
-	signals  []tablestream.Signal // that the source has yet to read
+	signals  []streamformat.Signal // that the source has yet to read
 	barrier  int64
 	tables   map[string]*connectapi.TableStatus // of the source
 	replicas map[string]*replica                // by target/table
@@ -38,7 +39,7 @@ type model struct {
 	conditions map[string][]api.ConditionGroup
 	gaps       map[string][]tablescan.SchemaGap
 
-	activity         tablescan.Activity
+	activity         cutovercalls.Writes
 	askedForRangesAt time.Time
 }
 
@@ -144,9 +145,9 @@ func (w *world) advanceSource() {
 			target, table, _ := strings.Cut(name, "/")
 			switch {
 			case !isNamed(signal.Topics, w.topicOf(table)) || !isNamed(signal.Targets, target):
-			case signal.Action == tablestream.ActionLoad:
+			case signal.Action == streamformat.ActionLoad:
 				r.loads, r.loadEnd = r.loads+1, time.Now().Add(loadTime)
-			case signal.Action == tablestream.ActionResume:
+			case signal.Action == streamformat.ActionResume:
 				w.tables[table].State = connectapi.TableStreaming
 			}
 		}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -61,11 +61,11 @@ func (s *cutovers) endCopy(p topics.Pipeline, request api.CutoverRequest) api.Cu
 // handCopyOver need not watch the source, since the tables are as complete as they will ever be.
 func (c *cutover) handCopyOver(ctx context.Context) error {
 	name := c.pipeline.File.Name
-	if c.pipeline.Connectors[sourceOf(name)][tablestream.SchemaKey] != "" {
+	if c.pipeline.Connectors[sourceOf(name)][streamspec.SchemaKey] != "" {
 		if err := c.validate(ctx); err != nil {
 			return err
 		}
-		if err := c.setSequences(ctx, tablescan.Client{Scanner: sourceTask{loads: c.loads, pipeline: c.pipeline}}); err != nil {
+		if err := c.setSequences(ctx, reads.Client{Scanner: sourceTask{loads: c.loads, pipeline: c.pipeline}}); err != nil {
 			return err
 		}
 	}
@@ -88,7 +88,7 @@ func (c *cutover) addRows(ctx context.Context) error {
 		return errors.New("staged rows need exactly one target, since all tables commit together")
 	}
 
-	return c.pipelines.inTarget(ctx, c.pipeline, c.report.Targets[0], func(t tablescan.Client, hide hider) error {
+	return c.pipelines.inTarget(ctx, c.pipeline, c.report.Targets[0], func(t reads.Client, hide hider) error {
 		c.edit(func(r *api.Cutover) { r.Step = copies.CommitStep })
 		added, err := copies.AddRows.Call(ctx, t, copies.Staged{Tables: c.request.StagedTables})
 		if added.Refusal != "" {

@@ -11,14 +11,15 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/topics"
@@ -112,7 +113,7 @@ func (s *cutovers) firstReport(p topics.Pipeline) (api.Cutover, error) {
 		}
 
 		report.Targets = append(report.Targets, target)
-		if config[tablestream.SchemaKey] != tablestream.FullSchema && !pipelinefile.KindOf(p.File).IsCopy() {
+		if config[streamspec.SchemaKey] != streamspec.FullSchema && !pipelinefile.KindOf(p.File).IsCopy() {
 			report.Missing = append(report.Missing, target+" lacks the source's sequences, defaults, indexes, constraints and "+
 				"other objects, because it does not have schema: full")
 		}
@@ -232,7 +233,7 @@ func (c *cutover) prepare(ctx context.Context) error {
 
 	objects := c.pipelines.objectsOf(c.pipeline)
 	withObjects := slices.Concat(objects.fullTargets(), wholeTargets(c.pipeline))
-	source := tablescan.Client{Scanner: sourceTask{loads: c.loads, pipeline: c.pipeline}}
+	source := reads.Client{Scanner: sourceTask{loads: c.loads, pipeline: c.pipeline}}
 	var first, last cutovercalls.Activity
 
 	// A barrier also makes the source look for new tables and read their structures, so each look at it follows one.
@@ -379,12 +380,12 @@ func addMissing(report *api.Cutover, target string, gaps []tablescan.SchemaGap) 
 	report.Missing = slices.Concat(report.Missing, slices.DeleteFunc(control.DescribeGaps(target, gaps), isListed))
 }
 
-func (c *cutover) setSequences(ctx context.Context, source tablescan.Client) error {
+func (c *cutover) setSequences(ctx context.Context, source reads.Client) error {
 	values, err := cutovercalls.ReadSequences.Call(ctx, source, calls.None{})
 	if err != nil {
 		return fmt.Errorf("reading the sequences of the source: %w", err)
 	}
-	return c.pipelines.inEachTarget(ctx, c.pipeline, c.report.Targets, func(t tablescan.Client) error {
+	return c.pipelines.inEachTarget(ctx, c.pipeline, c.report.Targets, func(t reads.Client) error {
 		_, err := cutovercalls.SetSequences.Call(ctx, t, values)
 		return err
 	})
@@ -429,7 +430,7 @@ func (e *editor) finishCutover(ctx context.Context, p topics.Pipeline) error {
 		}},
 		{"add_deferred", "add the last constraints", func() error { return e.addDeferred(ctx, p, &report) }},
 		{"hand_over", "drop Penstock's tables and columns", func() error {
-			return e.inEachTarget(ctx, p, report.Targets, func(t tablescan.Client) error {
+			return e.inEachTarget(ctx, p, report.Targets, func(t reads.Client) error {
 				_, err := cutovercalls.HandOver.Call(ctx, t, calls.None{})
 				return err
 			})
@@ -509,7 +510,7 @@ func (e *editor) finishObjects(ctx context.Context, p topics.Pipeline, op dbobje
 type gapsRequest = calls.Method[calls.None, cutovercalls.Gaps]
 
 func (e *editor) askForGaps(ctx context.Context, p topics.Pipeline, target string, ask gapsRequest) (gaps []tablescan.SchemaGap, _ error) {
-	err := e.inEachTarget(ctx, p, []string{target}, func(t tablescan.Client) error {
+	err := e.inEachTarget(ctx, p, []string{target}, func(t reads.Client) error {
 		found, err := ask.Call(ctx, t, calls.None{})
 		gaps = found.Gaps
 		return err
@@ -518,9 +519,9 @@ func (e *editor) askForGaps(ctx context.Context, p topics.Pipeline, target strin
 }
 
 // inEachTarget calls do with a session for each of some targets, one after the other.
-func (e *editor) inEachTarget(ctx context.Context, p topics.Pipeline, targets []string, do func(tablescan.Client) error) error {
+func (e *editor) inEachTarget(ctx context.Context, p topics.Pipeline, targets []string, do func(reads.Client) error) error {
 	for _, target := range targets {
-		if err := e.inTarget(ctx, p, target, func(c tablescan.Client, _ hider) error { return do(c) }); err != nil {
+		if err := e.inTarget(ctx, p, target, func(c reads.Client, _ hider) error { return do(c) }); err != nil {
 			return err
 		}
 	}
@@ -528,7 +529,7 @@ func (e *editor) inEachTarget(ctx context.Context, p topics.Pipeline, targets []
 }
 
 // inTarget calls do with a session for a target. It adds the target's name and hints to an error.
-func (e *editor) inTarget(ctx context.Context, p topics.Pipeline, target string, do func(tablescan.Client, hider) error) error {
+func (e *editor) inTarget(ctx context.Context, p topics.Pipeline, target string, do func(reads.Client, hider) error) error {
 	if err := e.withSession(ctx, p, target, do); err != nil {
 		hints := control.HintsFor(p, target, e.runtime.Plugins().All())
 		return fmt.Errorf("target %s: %s", target, hints.AddTo(err.Error()))

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
@@ -30,8 +30,8 @@ func (e *editor) PreviewPipeline(ctx context.Context, name string, file *api.Pip
 		return api.PipelinePreview{}, errs.Errorf(errs.Invalid, "pipeline %s has no documents to preview: add the key documents", name)
 	}
 
-	var found *tablescan.Preview
-	err = e.withSession(ctx, p, pipelinefile.SourceName, func(c tablescan.Client, _ hider) error {
+	var found *plans.Preview
+	err = e.withSession(ctx, p, pipelinefile.SourceName, func(c reads.Client, _ hider) error {
 		documents, err := plans.OfDocuments.Call(ctx, c, plans.Samples{Count: count})
 		found = &documents.Preview
 		return err
@@ -133,5 +133,5 @@ func (p *localPipeline) tellCommitted(ctx context.Context, barriers map[string]i
 		return err
 	}
 	defer func() { _ = scanner.Close(context.WithoutCancel(ctx)) }() // it has nothing to store
-	return tablescan.Client{Scanner: scanner}.Committed(ctx, barriers)
+	return reads.Client{Scanner: scanner}.Committed(ctx, barriers)
 }

@@ -14,13 +14,14 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -289,9 +290,9 @@ func (e *editor) skipEarlierRecords(ctx context.Context, before, after topics.Pi
 	}
 
 	own, err := e.topicsOf(ctx, before)
-	tables := regexp.MustCompile("^" + tablestream.TopicPatternWithCommits(control.Prefix(before.File.Name, before.ID)))
+	tables := regexp.MustCompile("^" + streamformat.TopicPatternWithCommits(control.Prefix(before.File.Name, before.ID)))
 	if pipelinefile.HasServers(before.File) {
-		tables = regexp.MustCompile("^" + tablestream.TopicPatternOfServers(control.Prefix(before.File.Name, before.ID)))
+		tables = regexp.MustCompile("^" + streamformat.TopicPatternOfServers(control.Prefix(before.File.Name, before.ID)))
 	}
 	if own = slices.DeleteFunc(own, func(topic string) bool { return !tables.MatchString(topic) }); err != nil || len(own) == 0 {
 		return err
@@ -439,17 +440,17 @@ func (e *editor) inputFor(before topics.Pipeline, file api.Pipeline, renames []p
 	for name := range file.Targets {
 		config := before.Connectors[pipelinefile.ConnectorName(file.Name, name)]
 		in.Approved[name] = control.Approvals(before.File, file, config[control.ApprovedKey], time.Now())
-		in.Skipped[name] = config[tablestream.SkippedKey]
+		in.Skipped[name] = config[streamspec.SkippedKey]
 	}
 	source := sourcesOf(before)[0]
 	in.HasOlderRules = control.HasOlderRules(before.File, file, before.Connectors[source])
 	in.FormerNames = control.FindFormerNames(before.File, file, before.Connectors, renames...)
-	sealed := map[string]string{tablestream.SecretKey: before.Connectors[source][tablestream.SecretKey]}
+	sealed := map[string]string{streamspec.SecretKey: before.Connectors[source][streamspec.SecretKey]}
 	plain, err := e.secrets.Keyring.Unseal(source, sealed)
 	if err != nil {
 		return in, errs.Errorf(errs.Failed, "opening the secret of pipeline %s: %v", file.Name, err)
 	}
-	in.Secret = cmp.Or(plain[tablestream.SecretKey], e.newSecretFor(file))
+	in.Secret = cmp.Or(plain[streamspec.SecretKey], e.newSecretFor(file))
 	return in, nil
 }
 

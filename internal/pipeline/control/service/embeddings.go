@@ -19,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/peer"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/embedding"
 	"github.com/penstockio/penstock/internal/wait"
@@ -295,20 +296,20 @@ func (v *embedders) listTexts(ctx context.Context, p topics.Pipeline, each func(
 		if table.State == connectapi.TableDropped || !control.MayHaveVectors(p.File, flow.NameOf(table)) {
 			continue
 		}
-		if err := listTextsOf(ctx, tablescan.Client{Scanner: scanner}, topic, rowsPerSecond, each); err != nil {
+		if err := listTextsOf(ctx, reads.Client{Scanner: scanner}, topic, rowsPerSecond, each); err != nil {
 			return fmt.Errorf("reading table %s: %w", table.Table, err)
 		}
 	}
 	return nil
 }
 
-func listTextsOf(ctx context.Context, c tablescan.Client, topic string, rowsPerSecond int, each func(tablestream.TextHash)) error {
+func listTextsOf(ctx context.Context, c reads.Client, topic string, rowsPerSecond int, each func(tablestream.TextHash)) error {
 	d, _, err := c.OpenSource(ctx, topic)
 	if err != nil || len(d.Vectors) == 0 {
 		return err
 	}
 
-	query := tablescan.Query{RowsPerSecond: rowsPerSecond}
+	query := reads.Query{RowsPerSecond: rowsPerSecond}
 	for i := range d.Vectors {
 		query.Columns = append(query.Columns, d.Columns[d.VectorColumn(i)+1].Name)
 	}

@@ -17,6 +17,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -177,7 +179,7 @@ func (s *flowSet) findFlows() (flows map[string]members, isComplete bool) {
 		}
 
 		// A sink makes its source load tables. So a user can't attach one to the source of somebody else.
-		anyTopic := tablestream.TopicOf(prefix, tablestream.Name{Namespace: "any", Table: "table"})
+		anyTopic := streamformat.TopicOf(prefix, tablestream.Name{Namespace: "any", Table: "table"})
 		flows[name] = members{source: name, sinks: slices.DeleteFunc(slices.Clone(written), func(other string) bool {
 			connector, _ := s.configs.Get(other)
 			owner := runtime.OwnerOf(connector.Config).User
@@ -203,7 +205,7 @@ func (s *flowSet) observe(m members) control.Flow {
 		side := s.observeSide(name, connector)
 		side.Name = cmp.Or(connector.Config[control.TargetKey], strings.TrimPrefix(name, m.pipeline+"."))
 		side.Patterns = kafka.SplitList(connector.Config[control.TablesKey])
-		side.IsTransactional = connector.Config[tablestream.ConsistencyKey] == tablestream.Transactional
+		side.IsTransactional = connector.Config[streamspec.ConsistencyKey] == streamspec.Transactional
 		side.Mode, f.Config = connector.Config[control.ModeKey], f.Config+runtime.Fingerprint(connector.Config)
 		isExport := connector.Config[copies.ExportKey] != ""
 		if s.herder.Capabilities(connector.Config).AppendsOnly == connectapi.Always && !isExport { // it has that mode without the setting
@@ -312,7 +314,7 @@ func (s *flowSet) awaitSettings(ctx context.Context, name string) {
 func (s *flowSet) control(ctx context.Context, f *flow) {
 	backoff := wait.Backoff{First: time.Second, Max: 30 * time.Second}
 	var last control.Flow
-	stepUnlessSettled := func(state control.State, flow control.Flow, now time.Time) (control.State, []tablestream.Signal) {
+	stepUnlessSettled := func(state control.State, flow control.Flow, now time.Time) (control.State, []streamformat.Signal) {
 		isUnchanged := state.IsSettled() && flow.HasSameStates(last)
 		last = flow
 		if isUnchanged {
@@ -352,7 +354,7 @@ func (s *flowSet) control(ctx context.Context, f *flow) {
 	}
 }
 
-type decision func(control.State, control.Flow, time.Time) (control.State, []tablestream.Signal)
+type decision func(control.State, control.Flow, time.Time) (control.State, []streamformat.Signal)
 
 // step carries out a decision about a flow.
 func (s *flowSet) step(ctx context.Context, f *flow, decide decision) (control.State, error) {
@@ -392,21 +394,21 @@ func (s *flowSet) requestBarrierFrom(ctx context.Context, m members, lowest int6
 	f := s.flowLocked(m)
 	s.mu.Unlock()
 
-	state, err := s.step(ctx, f, func(state control.State, flow control.Flow, now time.Time) (control.State, []tablestream.Signal) {
+	state, err := s.step(ctx, f, func(state control.State, flow control.Flow, now time.Time) (control.State, []streamformat.Signal) {
 		state.Barrier = max(state.Barrier, lowest-1)
 		state, signal := control.Request(state, flow, now)
-		return state, []tablestream.Signal{signal}
+		return state, []streamformat.Signal{signal}
 	})
 	return state.Barrier, err
 }
 
 // send writes signals for a source, in their order.
-func (s *flowSet) send(ctx context.Context, source map[string]string, signals ...tablestream.Signal) error {
+func (s *flowSet) send(ctx context.Context, source map[string]string, signals ...streamformat.Signal) error {
 	ctx, cancel := context.WithTimeout(ctx, signalTimeout)
 	defer cancel()
 
 	for _, signal := range signals {
-		record := map[string]any{"id": uuid.NewString(), "type": tablestream.SignalType, "data": signal, "channel": "rest"}
+		record := map[string]any{"id": uuid.NewString(), "type": streamformat.SignalType, "data": signal, "channel": "rest"}
 		value, err := json.Marshal(record)
 		if err != nil {
 			return err
@@ -415,7 +417,7 @@ func (s *flowSet) send(ctx context.Context, source map[string]string, signals ..
 			return err
 		}
 
-		if signal.Action == tablestream.ActionLoad {
+		if signal.Action == streamformat.ActionLoad {
 			s.log.Info("a load of tables was asked for", "connector", source["name"], "tables", len(signal.Topics),
 				"targets", signal.Targets, "reason", signal.Reason)
 		}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/control"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
 	"github.com/penstockio/penstock/rest/api"
@@ -54,14 +54,14 @@ func TestANewLeaderAsksForNoLoadThatItsOwnEditWouldInterrupt(t *testing.T) {
 		outdated := w.record() // as if it had been written for other plugins
 		outdated.Connectors = maps.Clone(outdated.Connectors)
 		outdated.Connectors["shop.source"] = maps.Clone(outdated.Connectors["shop.source"])
-		outdated.Connectors["shop.source"][tablestream.OriginalsKey] = "true"
+		outdated.Connectors["shop.source"][streamspec.OriginalsKey] = "true"
 		put := func(ctx context.Context, writer *topics.ConfigWriter) error { return writer.PutPipeline(ctx, outdated) }
 		w.equal("writing", w.write(put), nil)
 
 		w.change(func() { w.replicas["a/orders"].NeedsLoad = true })
 		w.setFault(func(effect string) fault {
 			if effect == "signal load" {
-				w.equal("the outdated setting at a load", w.connector("source").Config[tablestream.OriginalsKey], "")
+				w.equal("the outdated setting at a load", w.connector("source").Config[streamspec.OriginalsKey], "")
 			}
 			return noFault
 		})

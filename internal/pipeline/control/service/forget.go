@@ -12,7 +12,6 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
@@ -20,6 +19,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -85,7 +85,7 @@ func (j *job) locate(ctx context.Context, request api.ForgetRequest) (forgetPlan
 	keys, numbers := map[string][]map[string]string{}, map[string][]int{} // by server
 	for i, key := range request.Keys {
 		at := slices.IndexFunc(servers, func(server string) bool {
-			return server == "" || strings.HasPrefix(key[tablestream.ShardColumn], tablestream.ShardPrefix(server))
+			return server == "" || strings.HasPrefix(key[streamspec.ShardColumn], streamspec.ShardPrefix(server))
 		})
 		if at < 0 {
 			return plan, fmt.Errorf("key number %d needs a _shard that begins with one of the pipeline's servers. "+

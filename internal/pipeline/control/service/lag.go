@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/control"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/runtime/kafka"
 )
 
@@ -93,7 +93,7 @@ func examine(r *kgo.Record, target string) control.Finding {
 		return control.Finding{Next: r.Offset + 1}
 	}
 
-	switch header, err := tablestream.DecodeHeader(r.Value); {
+	switch header, err := streamformat.DecodeHeader(r.Value); {
 	case err != nil: // the sink stops at it
 		return control.Finding{Next: r.Offset, Time: r.Timestamp}
 	case control.IsChange(header, target):

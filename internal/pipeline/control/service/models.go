@@ -7,10 +7,10 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/embedding"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
@@ -39,7 +39,7 @@ func (e *editor) addModels(ctx context.Context, before, after topics.Pipeline) e
 		}
 	}
 
-	config[tablestream.ModelsKey] = control.EncodeModels(after.File.Models, dimensions)
+	config[streamspec.ModelsKey] = control.EncodeModels(after.File.Models, dimensions)
 	return nil
 }
 
@@ -81,7 +81,7 @@ func (e *environment) endpointOf(p topics.Pipeline, model string) (embedding.End
 // addModelWaits shows in the tables of a sink that the worker holds back their changes, which the plugin does not know. If the sink
 // keeps transactions whole, its other streaming tables wait too.
 func addModelWaits(side *control.Side, task topics.Status, config map[string]string) {
-	isTransactional := config[tablestream.ConsistencyKey] == tablestream.Transactional
+	isTransactional := config[streamspec.ConsistencyKey] == streamspec.Transactional
 	for _, c := range task.TaskConditions() {
 		if c.Code != embedding.CodeModelWaiting && c.Code != embedding.CodeModelFailed {
 			continue

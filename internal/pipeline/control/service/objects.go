@@ -8,12 +8,13 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -26,7 +27,7 @@ type objectCopier struct {
 	wantsDefinitions bool // the targets compare their schemas with that of the source
 
 	// These are read when they are first needed.
-	plan      *tablescan.SourcePlan
+	plan      *plans.SourcePlan
 	databases map[dbobjects.Op]*dbobjects.Database
 }
 
@@ -36,12 +37,12 @@ func (e *editor) objectsOf(p topics.Pipeline) *objectCopier {
 
 // wholeTargets returns the targets with schema: database.
 func wholeTargets(p topics.Pipeline) []string {
-	return control.TargetsWith(p.File, tablestream.DatabaseSchema)
+	return control.TargetsWith(p.File, streamspec.DatabaseSchema)
 }
 
 // fullTargets returns the SQL targets with schema: full.
 func (c *objectCopier) fullTargets() []string {
-	return slices.DeleteFunc(control.TargetsWith(c.pipeline.File, tablestream.FullSchema), func(target string) bool {
+	return slices.DeleteFunc(control.TargetsWith(c.pipeline.File, streamspec.FullSchema), func(target string) bool {
 		return !c.herder.Capabilities(c.pipeline.Connectors[sinkOf(c.pipeline.File.Name, target)]).CutsOver
 	})
 }
@@ -53,7 +54,7 @@ func (c *objectCopier) withPlugin(ctx context.Context, name string, do func(dbob
 		side = name
 	}
 
-	return c.withSession(ctx, c.pipeline, name, func(session tablescan.Client, hide hider) error {
+	return c.withSession(ctx, c.pipeline, name, func(session reads.Client, hide hider) error {
 		return do(func(ctx context.Context, r dbobjects.Request) (dbobjects.Response, error) {
 			response, err := dbobjects.Remote(session, hide)(ctx, r)
 			if err != nil {
@@ -83,7 +84,7 @@ func (c *objectCopier) readPlan(ctx context.Context) error {
 		return err
 	}
 
-	return c.askPlugin(ctx, c.pipeline, pipelinefile.SourceName, func(session tablescan.Client, _ hider) error {
+	return c.askPlugin(ctx, c.pipeline, pipelinefile.SourceName, func(session reads.Client, _ hider) error {
 		source, err := plans.OfSource.Call(ctx, session, plans.Request{Plan: stored})
 		if err == nil {
 			c.plan = &source.Plan
@@ -95,7 +96,7 @@ func (c *objectCopier) readPlan(ctx context.Context) error {
 // readFor returns the source's objects for a target.
 func (c *objectCopier) readFor(ctx context.Context, name string) (*dbobjects.Database, error) {
 	target, op := c.pipeline.File.Targets[name], dbobjects.OpList
-	if target.Schema == tablestream.DatabaseSchema {
+	if target.Schema == streamspec.DatabaseSchema {
 		op = dbobjects.OpDump
 	}
 	if err := c.readPlan(ctx); err != nil {

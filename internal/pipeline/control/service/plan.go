@@ -12,13 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/worker/topics"
@@ -109,8 +109,8 @@ func (e *editor) planCutover(before, after topics.Pipeline, f control.Forecast, 
 }
 
 // readAllStored returns the result of readStored for each server of a pipeline.
-func (e *editor) readAllStored(ctx context.Context, p topics.Pipeline) (_ map[string]tablescan.PlanRequest, err error) {
-	stored := map[string]tablescan.PlanRequest{}
+func (e *editor) readAllStored(ctx context.Context, p topics.Pipeline) (_ map[string]plans.PlanRequest, err error) {
+	stored := map[string]plans.PlanRequest{}
 	for _, server := range pipelinefile.Servers(p.File) {
 		if stored[server], err = e.readStored(ctx, p, server); err != nil {
 			return nil, fmt.Errorf("reading what the source of pipeline %s has stored: %w", p.File.Name, err)
@@ -121,7 +121,7 @@ func (e *editor) readAllStored(ctx context.Context, p topics.Pipeline) (_ map[st
 
 // readStored returns the state with which the task of a pipeline's source would start. The offsets are read first, so that the
 // topic has all records that they name.
-func (e *editor) readStored(ctx context.Context, p topics.Pipeline, server string) (stored tablescan.PlanRequest, err error) {
+func (e *editor) readStored(ctx context.Context, p topics.Pipeline, server string) (stored plans.PlanRequest, err error) {
 	if p.ID == "" {
 		return stored, nil
 	}
@@ -136,10 +136,10 @@ func (e *editor) readStored(ctx context.Context, p topics.Pipeline, server strin
 		stored.Offsets[position.Partition] = position.Offset
 	}
 
-	topic := control.ServerPrefix(p.File.Name, p.ID, server) + tablestream.StateTopicSuffix
+	topic := control.ServerPrefix(p.File.Name, p.ID, server) + streamformat.StateTopicSuffix
 	err = e.clients.ReadTopic(ctx, e.admin, topic, kafka.ReadOptions{}, func(r *kgo.Record) error {
 		if r != nil { // else a fetch has ended
-			stored.Records = append(stored.Records, tablescan.StoredRecord{Key: slices.Clone(r.Key), Value: slices.Clone(r.Value)})
+			stored.Records = append(stored.Records, plans.StoredRecord{Key: slices.Clone(r.Key), Value: slices.Clone(r.Value)})
 		}
 		return nil
 	})
@@ -149,11 +149,11 @@ func (e *editor) readStored(ctx context.Context, p topics.Pipeline, server strin
 // forecast asks the source for its tables, and then some targets at once. Each plugin that fails adds a problem to the plan.
 // A source that the validation has refused is still asked, since its tables help to correct the file.
 func (e *editor) forecast(
-	ctx context.Context, p topics.Pipeline, stored map[string]tablescan.PlanRequest, names []string, plan *api.PipelinePlan,
+	ctx context.Context, p topics.Pipeline, stored map[string]plans.PlanRequest, names []string, plan *api.PipelinePlan,
 ) control.Forecast {
 	f := control.Forecast{
 		File:    p.File,
-		Targets: map[string]map[string]tablescan.PlannedReplica{},
+		Targets: map[string]map[string]plans.PlannedReplica{},
 		Hints:   map[string]control.Hints{},
 
 		OnlyLoads: map[string]string{},
@@ -186,7 +186,7 @@ func (e *editor) forecast(
 	}
 
 	names, streams := slices.DeleteFunc(names, isRefused), f.Streams()
-	request := plans.Request{Plan: tablescan.PlanRequest{Streams: streams, Databases: f.Source.Databases}}
+	request := plans.Request{Plan: plans.PlanRequest{Streams: streams, Databases: f.Source.Databases}}
 	targets, failures := make([]plans.Target, len(names)), make([]error, len(names))
 
 	var asking sync.WaitGroup
@@ -195,7 +195,7 @@ func (e *editor) forecast(
 		places <- struct{}{}
 		asking.Go(func() {
 			defer func() { <-places }()
-			failures[i] = e.askPlugin(ctx, p, name, func(c tablescan.Client, hide hider) (err error) {
+			failures[i] = e.askPlugin(ctx, p, name, func(c reads.Client, hide hider) (err error) {
 				targets[i], err = plans.OfTarget.Call(ctx, c, request)
 				hide.inReplicas(targets[i].Replicas)
 				return err
@@ -233,7 +233,7 @@ func (hide hider) inText(text *string) {
 	}
 }
 
-func (hide hider) inSource(plan *tablescan.SourcePlan) {
+func (hide hider) inSource(plan *plans.SourcePlan) {
 	for i := range plan.Tables {
 		hide.inText(&plan.Tables[i].Problem)
 	}
@@ -245,7 +245,7 @@ func (hide hider) inSource(plan *tablescan.SourcePlan) {
 	}
 }
 
-func (hide hider) inReplicas(replicas map[string]tablescan.PlannedReplica) {
+func (hide hider) inReplicas(replicas map[string]plans.PlannedReplica) {
 	for topic, replica := range replicas {
 		hide.inText(&replica.Cause)
 		hide.inText(&replica.Refusal)
@@ -255,12 +255,12 @@ func (hide hider) inReplicas(replicas map[string]tablescan.PlannedReplica) {
 }
 
 // askPlugin is like withSession for a request about a plan.
-func (e *editor) askPlugin(ctx context.Context, p topics.Pipeline, name string, ask func(tablescan.Client, hider) error) error {
-	return e.withSession(ctx, p, name, func(c tablescan.Client, hide hider) error {
+func (e *editor) askPlugin(ctx context.Context, p topics.Pipeline, name string, ask func(reads.Client, hider) error) error {
+	return e.withSession(ctx, p, name, func(c reads.Client, hide hider) error {
 		switch err := ask(c, hide); {
 		case err == nil:
 			return nil
-		case errors.Is(err, tablescan.ErrNoPlan): // it has come in a result
+		case errors.Is(err, plans.ErrNoPlan): // it has come in a result
 			return hide(err)
 		default:
 			return fmt.Errorf("its plugin has made no plan: %w. If the plugin is of an earlier release, upgrade it", err)
@@ -269,11 +269,11 @@ func (e *editor) askPlugin(ctx context.Context, p topics.Pipeline, name string, 
 }
 
 // withSession calls do with a session in a plugin process of its own, for a target or for pipelinefile.SourceName.
-func (e *editor) withSession(ctx context.Context, p topics.Pipeline, name string, do func(tablescan.Client, hider) error) error {
+func (e *editor) withSession(ctx context.Context, p topics.Pipeline, name string, do func(reads.Client, hider) error) error {
 	connector := pipelinefile.ConnectorName(p.File.Name, name)
 	return e.runtime.withScanner(ctx, connector, p.Connectors[connector], func(scanner connectapi.Scanner) error {
 		hide := scanner.(interface{ Hide(error) error }).Hide // all sessions of the runtime have it
-		return do(tablescan.Client{Scanner: scanner}, hide)
+		return do(reads.Client{Scanner: scanner}, hide)
 	})
 }
 

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -83,7 +83,7 @@ func (s *flowSet) requestBarriers(ctx context.Context, m members) (barrier int64
 }
 
 // signal sends signals to the servers whose tables they name. One without topics goes to all.
-func (s *flowSet) signal(ctx context.Context, p topics.Pipeline, signals ...tablestream.Signal) error {
+func (s *flowSet) signal(ctx context.Context, p topics.Pipeline, signals ...streamformat.Signal) error {
 	flow := control.Flow{HasServers: pipelinefile.HasServers(p.File)}
 	for _, server := range pipelinefile.Servers(p.File) {
 		isOfOther := func(topic string) bool { return flow.ServerOf(topic) != server }
@@ -119,7 +119,7 @@ func (e *editor) describeServers(p topics.Pipeline, flow control.Flow) (status a
 
 // sourcePlans are the responses of a pipeline's servers, by their names.
 type sourcePlans struct {
-	plans      map[string]*tablescan.SourcePlan // without those that have failed
+	plans      map[string]*plans.SourcePlan // without those that have failed
 	roundTrips map[string]time.Duration
 	failures   map[string]error
 	whyUnseen  string
@@ -127,9 +127,9 @@ type sourcePlans struct {
 }
 
 // planSources asks each server what its task would do with some stored state.
-func (e *editor) planSources(ctx context.Context, p topics.Pipeline, stored map[string]tablescan.PlanRequest) sourcePlans {
+func (e *editor) planSources(ctx context.Context, p topics.Pipeline, stored map[string]plans.PlanRequest) sourcePlans {
 	all := sourcePlans{
-		plans:      map[string]*tablescan.SourcePlan{},
+		plans:      map[string]*plans.SourcePlan{},
 		roundTrips: map[string]time.Duration{},
 		failures:   map[string]error{},
 	}
@@ -142,7 +142,7 @@ func (e *editor) planSources(ctx context.Context, p topics.Pipeline, stored map[
 		asking.Go(func() {
 			defer func() { <-places }()
 			var source plans.Source
-			err := e.askPlugin(ctx, p, pipelinefile.SourcePart(server), func(c tablescan.Client, hide hider) (err error) {
+			err := e.askPlugin(ctx, p, pipelinefile.SourcePart(server), func(c reads.Client, hide hider) (err error) {
 				source, err = plans.OfSource.Call(ctx, c, plans.Request{Plan: stored[server]})
 				hide.inSource(&source.Plan)
 				return err
@@ -204,7 +204,7 @@ func (v *verifier) checkVerifiable(p topics.Pipeline, only string) error {
 func (e *editor) checkListed(p topics.Pipeline, patterns []string) error {
 	for _, server := range slices.Sorted(maps.Keys(p.File.Sources)) {
 		mayMatch := func(pattern string) bool {
-			_, named := tablestream.CutPartName(pattern)
+			_, named := streamspec.CutPartName(pattern)
 			return named == "" || named == server
 		}
 		flow := e.flows.observe(members{pipeline: p.File.Name}.on(server))

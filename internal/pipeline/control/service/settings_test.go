@@ -4,7 +4,7 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -19,7 +19,7 @@ func shopSettingsWith(name, value string) settings {
 	return changed
 }
 
-func (w *world) maskSecret() string { return w.connector("source").Config[tablestream.SecretKey] }
+func (w *world) maskSecret() string { return w.connector("source").Config[streamspec.SecretKey] }
 
 func TestOnlyAPipelineWithTheSameSourceSucceedsADeletedConnector(t *testing.T) {
 	simulate(t, func(w *world) {

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/control"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka"
 	"github.com/penstockio/penstock/worker/topics"
@@ -58,7 +58,7 @@ func (e *editor) withSkips(
 	if keys := e.runtime.KeysOf(config); keys == nil {
 		return nil, errs.Errorf(errs.NotReady,
 			"The plugin of target %s is not loaded: try again when the target runs", target.Name)
-	} else if _, canSkip := keys.Key(tablestream.SkippedKey); !canSkip {
+	} else if _, canSkip := keys.Key(streamspec.SkippedKey); !canSkip {
 		return nil, errs.Errorf(errs.Invalid,
 			"The plugin of target %s can't skip waiting changes. Upgrade it, or name other targets", target.Name)
 	}
@@ -73,10 +73,10 @@ func (e *editor) withSkips(
 		return nil, fmt.Errorf("finding the changes that wait for target %s: %w", target.Name, err)
 	}
 
-	skips, committed := map[string]tablestream.Skip{}, map[string]int64{}
+	skips, committed := map[string]streamspec.Skip{}, map[string]int64{}
 	ends.Each(func(end kadm.ListedOffset) {
 		if end.Err == nil { // a table that has sent nothing has no topic
-			skips[end.Topic] = tablestream.Skip{History: kafka.TopicID(details[end.Topic].ID), Before: end.Offset}
+			skips[end.Topic] = streamspec.Skip{History: kafka.TopicID(details[end.Topic].ID), Before: end.Offset}
 		}
 	})
 	offsets.Each(func(o kadm.OffsetResponse) { committed[o.Topic] = o.At })

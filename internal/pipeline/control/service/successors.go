@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -32,7 +32,7 @@ func (e *editor) leaveForSuccessor(ctx context.Context, p topics.Pipeline) error
 		IDs:       ids[max(0, len(ids)-maxPredecessors):],
 		File:      api.Pipeline{Name: p.File.Name, Source: p.File.Source, Sources: p.File.Sources},
 		Connector: source,
-		Config:    map[string]string{tablestream.SecretKey: p.Connectors[source][tablestream.SecretKey]},
+		Config:    map[string]string{streamspec.SecretKey: p.Connectors[source][streamspec.SecretKey]},
 	}
 	former.File = pipelinefile.EditSources(former.File, func(_ string, s *api.PipelineSource) {
 		address := api.PipelineSource{URL: s.URL}
@@ -84,5 +84,5 @@ func (e *editor) inherit(file api.Pipeline) (ids []string, secret string, _ erro
 		return nil, "", errs.Errorf(errs.Failed, "Pipeline %s would get other hashes than the deleted pipeline of that name, whose "+
 			"record can't be read: %v. To begin without it, send DELETE /pipelines/%[1]s", file.Name, err)
 	}
-	return former.IDs, plain[tablestream.SecretKey], nil
+	return former.IDs, plain[streamspec.SecretKey], nil
 }

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/pipeline/verify"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
@@ -122,7 +122,7 @@ func (v *verifier) start(p topics.Pipeline, request api.VerifyRequest, work []ta
 		predecessor.cancel()
 	}
 
-	report.ID = tablestream.PartName(control.NewID(), request.Server)
+	report.ID = streamspec.PartName(control.NewID(), request.Server)
 	report.Pipeline, report.State = p.File.Name, api.VerificationRunning
 	report.StartedAt, report.Total = time.Now().UnixMilli(), len(work)
 	ctx, cancel := context.WithCancel(v.workerCtx)

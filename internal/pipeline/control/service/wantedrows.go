@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/pipeline/verify"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/worker/topics"
@@ -17,7 +17,7 @@ import (
 func (v *verifier) followWantedRows(ctx context.Context, p topics.Pipeline) {
 	leavesOutRows := func(target string) bool {
 		sink, _ := v.configs.Get(sinkOf(p.File.Name, target))
-		return sink.Config[tablestream.LeaveOutKey] == "true"
+		return sink.Config[streamspec.LeaveOutKey] == "true"
 	}
 	if !slices.ContainsFunc(pipelinefile.TargetNames(p.File), leavesOutRows) || !v.runsServer(p, "") {
 		return

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/errs"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/topics"
@@ -60,7 +60,7 @@ func (c *cutover) planWayBack(ctx context.Context) (*topics.Pipeline, error) {
 		return nil, err
 	}
 	targets := pipelinefile.TargetNames(c.pipeline.File)
-	e.forecast(ctx, c.pipeline, map[string]tablescan.PlanRequest{"": stored}, targets, &forward).Complete(&forward)
+	e.forecast(ctx, c.pipeline, map[string]plans.PlanRequest{"": stored}, targets, &forward).Complete(&forward)
 	if len(forward.Problems) > 0 {
 		return nil, errors.New(forward.Problems[0].Message)
 	}
@@ -140,7 +140,7 @@ func (e *editor) awaitStored(ctx context.Context, p topics.Pipeline, barrier int
 			return err
 		}
 		for _, position := range positions {
-			if tablestream.BarrierIn(position.Offset) >= barrier {
+			if streamspec.BarrierIn(position.Offset) >= barrier {
 				return nil
 			}
 		}

@@ -9,9 +9,12 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/errs"
+	"github.com/penstockio/penstock/internal/pipeline/calls"
+	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -82,9 +85,9 @@ var sourceClass, sinkClass = newClasses()
 func newClasses() (source, sink *plugins.ConnectorClass) {
 	source, sink = &plugins.ConnectorClass{}, &plugins.ConnectorClass{}
 	source.Name, source.Config = "database", must(connectapi.NewConfigDef(
-		connectapi.ConfigKey{Name: tablestream.ServerKey},
-		connectapi.ConfigKey{Name: tablestream.HidingIDKey},
-		connectapi.ConfigKey{Name: tablestream.RulesVersionKey},
+		connectapi.ConfigKey{Name: streamspec.ServerKey},
+		connectapi.ConfigKey{Name: streamspec.HidingIDKey},
+		connectapi.ConfigKey{Name: streamspec.RulesVersionKey},
 	))
 	source.Capabilities = &connectapi.Capabilities{
 		LoadsRanges: true,
@@ -97,12 +100,12 @@ func newClasses() (source, sink *plugins.ConnectorClass) {
 
 	sink.Name, sink.Sink = "copy", true
 	sink.Config = must(connectapi.NewConfigDef(
-		connectapi.ConfigKey{Name: tablestream.ClaimKey},
-		connectapi.ConfigKey{Name: tablestream.SkippedKey},
-		connectapi.ConfigKey{Name: tablestream.HidingKey},
+		connectapi.ConfigKey{Name: streamformat.ClaimKey},
+		connectapi.ConfigKey{Name: streamspec.SkippedKey},
+		connectapi.ConfigKey{Name: streamspec.HidingKey},
 		connectapi.ConfigKey{Name: "replica.names"},
 		connectapi.ConfigKey{Name: "replica.predecessors"},
-		connectapi.ConfigKey{Name: tablestream.ServersKey},
+		connectapi.ConfigKey{Name: streamspec.ServersKey},
 	))
 	sink.Capabilities = &connectapi.Capabilities{
 		LoadsRanges: true,
@@ -127,23 +130,38 @@ func (*host) Select(wanted plugins.Selector) *plugins.ConnectorClass {
 }
 
 func (h *host) Plugins() pluginRegistry { return h }
+
 func (*host) All() []*plugins.ConnectorClass {
 	return []*plugins.ConnectorClass{sourceClass, sinkClass}
 }
-func (*host) Unavailable() []plugins.Problem                        { return nil }
-func (*host) AwaitURLs(context.Context, []plugins.URLKind)          {}
-func (h *host) Capabilities(c settings) *connectapi.Capabilities    { return h.classOf(c).Capabilities }
-func (h *host) KeysOf(c settings) *connectapi.ConfigDef             { return h.classOf(c).Config }
-func (h *host) TypeOf(c settings) string                            { return h.classOf(c).Type() }
-func (h *host) MayNeedCleanup(_ context.Context, c settings) bool   { return !h.classOf(c).Sink }
-func (*host) hurryOffsets(string)                                   {}
-func (*host) hashFolder() string                                    { return "" }
-func (h *host) Traffic() *traffic.Store                             { return &h.traffic }
-func (*host) Owner(context.Context, api.TaskID) (string, error)     { return "", nil }
-func (*host) AdviceConfig(_ string, c settings) settings            { return c }
+
+func (*host) Unavailable() []plugins.Problem { return nil }
+
+func (*host) AwaitURLs(context.Context, []plugins.URLKind) {}
+
+func (h *host) Capabilities(c settings) *connectapi.Capabilities { return h.classOf(c).Capabilities }
+
+func (h *host) KeysOf(c settings) *connectapi.ConfigDef { return h.classOf(c).Config }
+
+func (h *host) TypeOf(c settings) string { return h.classOf(c).Type() }
+
+func (h *host) MayNeedCleanup(_ context.Context, c settings) bool { return !h.classOf(c).Sink }
+
+func (*host) hurryOffsets(string) {}
+
+func (*host) hashFolder() string { return "" }
+
+func (h *host) Traffic() *traffic.Store { return &h.traffic }
+
+func (*host) Owner(context.Context, api.TaskID) (string, error) { return "", nil }
+
+func (*host) AdviceConfig(_ string, c settings) settings { return c }
+
 func (*host) ShownTrace(_, trace string, _ topics.Connector) string { return trace }
-func (*host) Seal(_ string, c settings) settings                    { return c }
-func (*host) CheckSealed(settings) error                            { return nil }
+
+func (*host) Seal(_ string, c settings) settings { return c }
+
+func (*host) CheckSealed(settings) error { return nil }
 
 func (*host) ConfigToStore(_ context.Context, given, _ settings) (settings, error) { return given, nil }
 
@@ -247,7 +265,7 @@ func (h *host) DeleteConnector(ctx context.Context, name string) error {
 }
 
 func (h *host) WriteSignal(_ context.Context, _ settings, value []byte) error {
-	var record struct{ Data tablestream.Signal }
+	var record struct{ Data streamformat.Signal }
 	if err := json.Unmarshal(value, &record); err != nil {
 		return err
 	}
@@ -258,7 +276,7 @@ func (h *host) WriteSignal(_ context.Context, _ settings, value []byte) error {
 }
 
 func (h *host) callSource(ctx context.Context, name string, request []byte) ([]byte, error) {
-	if tablescan.IsCutoverRequest(request) {
+	if asked := calls.NameOf(request); asked == cutovercalls.ReadActivity.Name || asked == cutovercalls.ReadSequences.Name {
 		return session{h, name}.Scan(ctx, request, nil)
 	}
 	h.w.locked(func() { h.w.askedForRangesAt = time.Now() })
@@ -276,23 +294,34 @@ type session struct {
 }
 
 func (session) Close(context.Context) error { return nil }
-func (session) Hide(err error) error        { return err }
 
-func (s session) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
-	return tablescan.Serve(ctx, request, send, s.handle)
-}
+func (session) Hide(err error) error { return err }
 
-func (s session) handle(_ context.Context, r *tablescan.Request, _ *tablescan.Output) (result tablescan.Result, _ error) {
-	w := s.host.w
+// Scan gives one response to all requests. It has the members of each result of a cutover.
+func (s session) Scan(_ context.Context, request []byte, _ func([]byte) error) ([]byte, error) {
+	var result struct {
+		cutovercalls.Activity
+		cutovercalls.Gaps
+		cutovercalls.Sequences
+	}
+	w, name, sequences := s.host.w, calls.NameOf(request), []tablescan.Sequence{{Next: "42"}}
 	w.locked(func() {
-		result = tablescan.Result{Activity: new(w.activity), Gaps: w.gaps[s.connector], Sequences: []tablescan.Sequence{{Next: "42"}}}
+		result.Activity.Activity, result.Gaps.Gaps, result.Sequences.Sequences = w.activity, w.gaps[s.connector], sequences
 	})
 
-	if r.Op == tablescan.OpSetSequences {
-		w.equal("sequences", r.Sequences, result.Sequences)
+	switch name {
+	case cutovercalls.SetSequences.Name:
+		var set cutovercalls.Sequences
+		if err := calls.DecodeRequest(request, &set); err != nil {
+			return nil, err
+		}
+		w.equal("sequences", set.Sequences, sequences)
+	case cutovercalls.AddDeferred.Name, cutovercalls.HandOver.Name:
+		w.equal("connectors during "+string(name), w.config.Configs.Names(), "[]")
 	}
-	if isFinal := r.Op == tablescan.OpAddDeferred || r.Op == tablescan.OpHandOver; isFinal {
-		w.equal("connectors during "+string(r.Op), w.config.Configs.Names(), "[]")
+
+	if err := s.host.effect(s.connector+" "+string(name), nil); err != nil {
+		return nil, err
 	}
-	return result, s.host.effect(s.connector+" "+string(r.Op), nil)
+	return json.Marshal(result)
 }

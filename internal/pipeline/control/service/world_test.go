@@ -18,6 +18,7 @@ import (
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/kafka"
@@ -171,7 +172,7 @@ func (w *world) connector(name string) topics.Connector {
 }
 
 func (w *world) topicOf(table string) string {
-	return tablestream.TopicOf(control.Prefix("shop", w.record().ID), tablestream.Name{Namespace: "db", Table: table})
+	return streamformat.TopicOf(control.Prefix("shop", w.record().ID), tablestream.Name{Namespace: "db", Table: table})
 }
 
 func (w *world) status() api.PipelineStatus { return must(w.leader.PipelineStatus(w.ctx, "shop")) }

@@ -4,8 +4,8 @@ package loadmagic
 
 import "bytes"
 
-// Prefix begins each message of a load.
-const Prefix = "\x00PTL\x01"
+// Prefix begins each message of a load. It is the name calls.Loads, as each request begins with its name.
+const Prefix = "loads\n"
 
 // Has reports whether a request is a message of a load.
 func Has(request []byte) bool { return bytes.HasPrefix(request, []byte(Prefix)) }

@@ -4,7 +4,7 @@ import "context"
 
 // Transactor is a [Target] that can write several tables in one transaction. With [Traits.KeepsTransactions], its readers then see
 // only states that the source has had. It must have atomic writes, and its sink must read the source's commits
-// ([tablestream.TopicPatternWithCommits]) in a single task.
+// ([streamformat.TopicPatternWithCommits]) in a single task.
 type Transactor interface {
 	// Begin begins a transaction, which outlasts ctx.
 	//

@@ -137,7 +137,7 @@ func (s *keySearch) lookup() (*tablescan.Filter, error) {
 		}
 		match.Columns = append(match.Columns, column.Name)
 	}
-	return new(tablescan.Request).Filter(s.definition(), match)
+	return tablescan.NewFilter(s.definition(), match)
 }
 
 // unseenKeys returns the numbers of the keys that no scan has come across, or nil if that is not known.

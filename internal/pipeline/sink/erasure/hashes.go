@@ -13,6 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // ClearColumn is a column that a rule hides, and that may have clear values from before.
@@ -88,7 +89,7 @@ func (t *Table) newHasher(c ClearColumn, secret []byte) func(text []byte) []byte
 		if err != nil {
 			return nil
 		}
-		return tablestream.AppendHash(nil, mac, sourceText)
+		return streamspec.AppendHash(nil, mac, sourceText)
 	}
 }
 

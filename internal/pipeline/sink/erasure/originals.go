@@ -6,9 +6,9 @@ import (
 	"crypto/sha256"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/originals"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // clearOriginals returns the texts in a row's _originals, and the names of those that are clear values of a column.
@@ -51,7 +51,7 @@ func (t *Table) ReadMaskedOriginals(ctx context.Context, c ClearColumn, secret [
 			if secret == nil {
 				delete(texts, name)
 			} else {
-				texts[name] = tablestream.AppendHash(nil, mac, texts[name])
+				texts[name] = streamspec.AppendHash(nil, mac, texts[name])
 			}
 		}
 

@@ -10,11 +10,13 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Table is a replica or an archive. It serves one call.
@@ -72,7 +74,7 @@ func (t *Table) ownRows() predicate {
 	if t.Server == "" {
 		return func(*tablescan.Row) bool { return true }
 	}
-	shard, prefix := t.use(0), []byte(tablestream.ShardPrefix(t.Server))
+	shard, prefix := t.use(0), []byte(streamspec.ShardPrefix(t.Server))
 	return func(row *tablescan.Row) bool { return bytes.HasPrefix(row.Text(shard), prefix) }
 }
 
@@ -165,7 +167,7 @@ func (t *Table) removeByKeys(ctx context.Context, target contract.Remover, isSel
 			return errors.New("it still has rows that were deleted. Check its triggers and policies")
 		}
 
-		for some := range slices.Chunk(keys, tablescan.MaxValues) {
+		for some := range slices.Chunk(keys, reads.MaxValues) {
 			removal, err := t.removalOf(some, isSelected)
 			if err != nil {
 				return err
@@ -205,7 +207,7 @@ func (t *Table) removalOf(keys []tablescan.Tuple, isSelected predicate) (r *cont
 		if r.Mark == nil {
 			return r.Keys, nil
 		}
-		filter, err := new(tablescan.Request).Filter(t.definition(), &tablescan.Match{Values: keys})
+		filter, err := tablescan.NewFilter(t.definition(), &tablescan.Match{Values: keys})
 		if err != nil {
 			return nil, err
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // forwarded has the optional interfaces that [Target] passes on. If the real target lacks one, its methods here have no
@@ -81,7 +82,7 @@ func (g *Target) Close(ctx context.Context) error { return g.real.Close(ctx) }
 
 // Maintenance describes the files of the shared table.
 func (g *Target) Maintenance(name contract.Name) (contract.Maintenance, bool) {
-	name.Table, _ = tablestream.CutPartName(name.Table)
+	name.Table, _ = streamspec.CutPartName(name.Table)
 	return g.real.Maintainer.Maintenance(name)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // counterpart returns the index of the column that has the same source or role as one of another table, or -1.
@@ -120,8 +121,8 @@ func (s *state) fieldFor(server string, columns []contract.Column, c contract.Co
 
 	// The row for a truncation in a history has no shard. It gets the server's prefix, or readers would take it for a
 	// truncation of all servers.
-	if c.Source == tablestream.ShardColumn {
-		null = []byte(tablestream.ShardPrefix(server))
+	if c.Source == streamspec.ShardColumn {
+		null = []byte(streamspec.ShardPrefix(server))
 	}
 	widen := widening(columns[at].Type, c.Type)
 	if c.Role == contract.RoleID {

@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // CompareExactly asks the real target about the columns that have the same type in the part and in its table.
@@ -177,7 +178,7 @@ func (s *partScan) use(column int) int {
 
 // scan passes on exactly the rows of a server and a scope. The truncations of a history belong to each scope.
 func (t *sharedTable) scan(ctx context.Context, s partScan, emit func(*tablescan.Row) error) error {
-	count, prefix := len(s.columns), tablestream.ShardPrefix(s.server)
+	count, prefix := len(s.columns), streamspec.ShardPrefix(s.server)
 	scope := cmp.Or(s.scope, &contract.Scope{Column: -1})
 	column := max(scope.Column, 0)
 	if counterpart(s.whole.Columns, s.part.Columns[column]) < 0 {

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // state is what is stored with a shared table (docs/internals/formats/replica-state.md). It is not changed once others can see it.
@@ -133,7 +133,7 @@ func (s *state) take(step *partStep) {
 		s.Copy, s.FormerOwners = step.state.Copy, step.state.FormerOwners
 	}
 	s.Mode, s.Layout = step.state.Mode, step.state.Layout
-	_, s.Topic = tablestream.CutServer(step.state.Topic)
+	_, s.Topic = streamspec.CutServer(step.state.Topic)
 
 	p, exists := s.Parts[step.server]
 	if !exists {

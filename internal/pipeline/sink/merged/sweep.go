@@ -13,8 +13,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // A load overwrites the rows of a part in place. So the rows that a server no longer has are found by a scan, and are
@@ -95,7 +95,7 @@ func (t *sharedTable) findOlderRows(ctx context.Context, older olderRows, emit f
 	}
 
 	columns := slices.DeleteFunc(slices.Clone(whole.Columns), func(c contract.Column) bool {
-		return !c.IsKey && c.Source != tablestream.ShardColumn &&
+		return !c.IsKey && c.Source != streamspec.ShardColumn &&
 			c.Role != contract.RoleGeneration && c.Role != contract.RoleDeleted
 	})
 	encoders := make([]keyEncoder, len(columns))

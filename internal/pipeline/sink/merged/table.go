@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // sharedTable is a table of the real target. The engine may work on several of its parts at once.
@@ -147,7 +148,7 @@ func (t *sharedTable) check(s *state, step *partStep) error {
 
 func (t *sharedTable) isOfOtherStream(topic string) bool {
 	s := t.stored.Load()
-	_, stream := tablestream.CutServer(topic)
+	_, stream := streamspec.CutServer(topic)
 	return s.Owner == t.cfg.Owner && s.Topic != stream
 }
 

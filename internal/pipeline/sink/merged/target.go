@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Target is a [contract.Target] whose tables are the parts of another target's tables.
@@ -52,8 +53,8 @@ func (g *Target) NameOf(name contract.Name, topic string) contract.Name {
 	if g == nil {
 		return name
 	}
-	server, _ := tablestream.CutServer(topic)
-	name.Table = tablestream.PartName(name.Table, server)
+	server, _ := streamspec.CutServer(topic)
+	name.Table = streamspec.PartName(name.Table, server)
 	return name
 }
 
@@ -62,7 +63,7 @@ func (g *Target) tableOf(name contract.Name) (_ *sharedTable, server string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
-	name.Table, server = tablestream.CutPartName(name.Table)
+	name.Table, server = streamspec.CutPartName(name.Table)
 	if g.tables[name] == nil {
 		g.tables[name] = &sharedTable{
 			environment: &g.environment,

@@ -16,6 +16,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/test/golden"
 )
 
@@ -78,7 +79,7 @@ var testConfig = contract.Config{Owner: "shop/id/copy", Mode: contract.Mirror, S
 // step returns a new task's target, and the next step on the part of a server, which has some columns besides its key.
 func (f *fakeTarget) step(t *testing.T, server string, columns ...string) (*Target, *contract.Step) {
 	d := &tablestream.Definition{Key: []int{0, 1}}
-	for _, name := range append([]string{tablestream.ShardColumn, "id"}, columns...) {
+	for _, name := range append([]string{streamspec.ShardColumn, "id"}, columns...) {
 		schema := tablestream.Schema{Schema: connectapi.StringSchema}
 		d.Columns = append(d.Columns, tablestream.Column{ID: "." + name, Name: name, Schema: schema})
 	}

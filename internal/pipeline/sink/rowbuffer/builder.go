@@ -9,6 +9,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Builder adds the records of a table stream to a buffer, as the rows that the table's mode makes of them.
@@ -21,16 +22,16 @@ type Builder struct {
 
 	NotesUnchanged bool // the batches get [contract.Batch.Unchanged]
 
-	Takes func(*tablestream.Change) bool // nil: the table takes all changes
+	Takes func(*streamformat.Change) bool // nil: the table takes all changes
 
 	Report func(connectapi.Condition) // is called for the deletes that are lost
 }
 
 // truncated is the value of the column with RoleOp after which all earlier rows are gone.
-const truncated tablestream.Op = 't'
+const truncated streamformat.Op = 't'
 
 // AddBlock adds the rows of a load to a table's buffer. An error means that they are malformed, or can't be written.
-func (rb *Builder) AddBlock(r *tablestream.Record) error {
+func (rb *Builder) AddBlock(r *streamformat.Record) error {
 	enc := rb.Encoder
 	mayOverlap := (r.MayOverlap || rb.State.MayOverlap) && len(enc.Shape.SourceKey) > 0
 	for in := connectapi.NewReader(r.Data); in.Len() > 0; {
@@ -41,7 +42,7 @@ func (rb *Builder) AddBlock(r *tablestream.Record) error {
 
 		switch {
 		case rb.State.Mode == contract.History:
-			err = rb.addEvent(tablestream.Read, r.Millis, nil)
+			err = rb.addEvent(streamformat.Read, r.Millis, nil)
 		case mayOverlap:
 			err = rb.add(contract.Upsert, nil)
 		default:
@@ -114,7 +115,7 @@ func (rb *Builder) addUsualRows(in *connectapi.Reader) error {
 }
 
 // AddChanges adds the changes of a record that the table does not have yet. Its errors are those of AddBlock.
-func (rb *Builder) AddChanges(r *tablestream.Record) error {
+func (rb *Builder) AddChanges(r *streamformat.Record) error {
 	for c, err := range r.All() {
 		if err != nil {
 			return err
@@ -146,7 +147,7 @@ func (rb *Builder) AddChanges(r *tablestream.Record) error {
 // addEarlyChange adds a change that has come between the start of a load and the position at which a table without a key was read.
 // The loaded rows have its effect already, so it belongs to the past rows before the load. In a history it gets one of the numbers
 // that were left free before the load's truncation. In the mode soft_delete, the load has marked all such rows as deleted.
-func (rb *Builder) addEarlyChange(c *tablestream.Change, millis int64) error {
+func (rb *Builder) addEarlyChange(c *streamformat.Change, millis int64) error {
 	s := rb.State
 	if s.Mode == contract.History {
 		lastID := s.LastID
@@ -156,7 +157,7 @@ func (rb *Builder) addEarlyChange(c *tablestream.Change, millis int64) error {
 		s.LastID = lastID
 		return err
 	}
-	if c.Op == tablestream.Delete {
+	if c.Op == streamformat.Delete {
 		return nil
 	}
 
@@ -173,10 +174,10 @@ func (rb *Builder) addEarlyChange(c *tablestream.Change, millis int64) error {
 }
 
 // readChange makes the row of a change the present one.
-func (rb *Builder) readChange(c *tablestream.Change) error {
+func (rb *Builder) readChange(c *streamformat.Change) error {
 	enc, in := rb.Encoder, connectapi.NewReader(c.Row)
 	switch {
-	case len(enc.Shape.SourceKey) > 0 && c.Op == tablestream.Delete:
+	case len(enc.Shape.SourceKey) > 0 && c.Op == streamformat.Delete:
 		enc.readKey(&in)
 	case len(c.Unavailable) > 0, len(c.Originals) > 0:
 		enc.readRow(&in)
@@ -194,12 +195,12 @@ func (rb *Builder) readChange(c *tablestream.Change) error {
 	return in.Err()
 }
 
-func (rb *Builder) addChange(c *tablestream.Change, millis int64) error {
+func (rb *Builder) addChange(c *streamformat.Change, millis int64) error {
 	if err := rb.readChange(c); err != nil {
 		return err
 	}
 
-	switch hasKey, isDelete := len(rb.Encoder.Shape.SourceKey) > 0, c.Op == tablestream.Delete; {
+	switch hasKey, isDelete := len(rb.Encoder.Shape.SourceKey) > 0, c.Op == streamformat.Delete; {
 	case rb.State.Mode == contract.History:
 		return rb.addEvent(c.Op, millis, c.Unavailable)
 	case hasKey && isDelete:
@@ -298,7 +299,7 @@ func (rb *Builder) addDelete() error {
 }
 
 // addEvent adds the present row to a history.
-func (rb *Builder) addEvent(op tablestream.Op, millis int64, unavailable []int) error {
+func (rb *Builder) addEvent(op streamformat.Op, millis int64, unavailable []int) error {
 	enc := rb.Encoder
 	rb.State.LastID++
 	enc.setInt(contract.RoleID, rb.State.LastID)
@@ -401,7 +402,7 @@ func (rb *Builder) deleteByValues() error {
 }
 
 // AddTruncation adds the row to a history after which all earlier rows are gone. mark is GapMark or empty.
-func (rb *Builder) AddTruncation(r *tablestream.Record, mark string) error {
+func (rb *Builder) AddTruncation(r *streamformat.Record, mark string) error {
 	rb.Encoder.clearRow()
 	if mark != "" {
 		rb.Encoder.set(contract.RoleUnavailable, []byte(mark))
@@ -411,5 +412,5 @@ func (rb *Builder) AddTruncation(r *tablestream.Record, mark string) error {
 
 // AddVanished adds the delete of an encoded key for which the source has sent no change.
 func (rb *Builder) AddVanished(key []byte, millis int64) error {
-	return rb.addChange(&tablestream.Change{Op: tablestream.Delete, Row: key}, millis)
+	return rb.addChange(&streamformat.Change{Op: streamformat.Delete, Row: key}, millis)
 }

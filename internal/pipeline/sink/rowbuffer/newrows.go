@@ -2,13 +2,13 @@ package rowbuffer
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // AddNewRows is AddChanges for a mirror and a record with HasNewRows. It adds the rows as those of a load, which need
 // no lookup and can be spooled. A row without a key gets an empty hash, since no change will delete it.
-func (rb *Builder) AddNewRows(r *tablestream.Record) error {
+func (rb *Builder) AddNewRows(r *streamformat.Record) error {
 	enc, s := rb.Encoder, rb.State
 	for c, err := range r.All() {
 		if err != nil {

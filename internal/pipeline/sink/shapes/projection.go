@@ -9,6 +9,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Projection turns the changes of a definition into those of an older shape, whose table can't be altered to fit them.
@@ -68,7 +69,7 @@ func encodeAlike(a, b *connectapi.Schema) bool {
 }
 
 // NewProjection returns the projection onto a shape, or an error if the keys do not match. The two texts are the
-// [tablestream.Header.FieldIDs] of the shape and of the definition.
+// [streamformat.Header.FieldIDs] of the shape and of the definition.
 func NewProjection(old *Shape, oldIDs string, d *tablestream.Definition, ids string) (*Projection, error) {
 	relaxed := *old
 	relaxed.Columns = slices.Clone(old.Columns)
@@ -219,8 +220,8 @@ func sourceOf(older field, newer []field, at int) (_ fieldSource, fits bool) {
 }
 
 // Project returns a record with the same changes in the rows of p.Shape. It leaves out the values of the hidden columns.
-func (p *Projection) Project(r *tablestream.Record, hidden []int) (*tablestream.Record, error) {
-	projected := &tablestream.Record{Header: r.Header, Definition: p.to}
+func (p *Projection) Project(r *streamformat.Record, hidden []int) (*streamformat.Record, error) {
+	projected := &streamformat.Record{Header: r.Header, Definition: p.to}
 	projected.HasOriginals, projected.Unchanged = false, nil
 
 	var row []byte
@@ -229,14 +230,14 @@ func (p *Projection) Project(r *tablestream.Record, hidden []int) (*tablestream.
 			return nil, err
 		}
 
-		change := tablestream.Change{Op: c.Op, Position: c.Position, Row: c.Row} // a delete has only the key, which is the same in both shapes
-		if c.Op != tablestream.Delete {
+		change := streamformat.Change{Op: c.Op, Position: c.Position, Row: c.Row} // a delete has only the key, which is the same in both shapes
+		if c.Op != streamformat.Delete {
 			if row, err = appendFields(row[:0], p.columns, connectapi.NewValue(p.from.RowSchema(), c.Row)); err != nil {
 				return nil, err
 			}
 			change.Row, change.Unavailable = row, p.unavailable(slices.Concat(c.Unavailable, hidden))
 		}
-		projected.Data = tablestream.AppendChange(projected.Data, &change)
+		projected.Data = streamformat.AppendChange(projected.Data, &change)
 	}
 	return projected, nil
 }

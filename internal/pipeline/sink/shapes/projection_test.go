@@ -8,6 +8,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 func must(t *testing.T, err error) {
@@ -48,8 +49,8 @@ func TestProjectionKeepsTheOlderFieldsAlsoInEmbeddedArrays(t *testing.T) {
 		"lines": []any{map[string]any{"pin": "hash", "label": "plum"}, map[string]any{"pin": "hash", "label": ""}},
 	})
 	must(t, err)
-	record := &tablestream.Record{Header: tablestream.Header{Kind: tablestream.Changes}, Definition: next}
-	record.Data = tablestream.AppendChange(nil, &tablestream.Change{Op: tablestream.Update, Row: encoded, Unavailable: []int{2}})
+	record := &streamformat.Record{Header: streamformat.Header{Kind: streamformat.Changes}, Definition: next}
+	record.Data = streamformat.AppendChange(nil, &streamformat.Change{Op: streamformat.Update, Row: encoded, Unavailable: []int{2}})
 
 	p, err := NewProjection(shapeOf(old), "id,price,note,town,join,title,pin,gone", next, "id,,town,price,note,join,pin,title")
 	must(t, err)

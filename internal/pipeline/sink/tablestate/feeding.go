@@ -3,8 +3,8 @@ package tablestate
 import (
 	"fmt"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Feed says that the old table of a mirror takes changes although it waits for a rebuild. See sink/rebuilds.go.
@@ -16,7 +16,7 @@ type Feed struct {
 
 	// Reached is the position that the old table had at the start of the last replay. It skips the changes up to there, which
 	// come again if that replay fails.
-	Reached tablestream.Position `json:"reached,omitzero"`
+	Reached streamformat.Position `json:"reached,omitzero"`
 }
 
 // IsFeeding reports whether changes are written to an old table that waits for its rebuild.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 const (
@@ -15,9 +15,9 @@ const (
 	RaceTime = 10 * time.Minute
 )
 
-// Claim is a [tablestream.Claim] to one table. The zero value stands for an owner that has none.
+// Claim is a [streamformat.Claim] to one table. The zero value stands for an owner that has none.
 type Claim struct {
-	tablestream.Claim
+	streamformat.Claim
 	Adopts bool `json:"adopts,omitempty"` // replica.adopt names the table
 }
 

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // This file converts a stored state to and from that of the state machine (package follow), and adds to each of its transitions
@@ -118,7 +118,7 @@ func (s *State) Loaded() (_ *shapes.Shape, isStaged bool) {
 }
 
 // BeginLoad forgets the last load, for the one that the record at the state's offset begins.
-func (s *State) BeginLoad(r *tablestream.Record) {
+func (s *State) BeginLoad(r *streamformat.Record) {
 	if !s.NeedsLoad || s.IsRejected {
 		s.Cause = r.Reason
 	}
@@ -133,7 +133,7 @@ func (s *State) BeginLoad(r *tablestream.Record) {
 }
 
 // BeginCopy begins a load in ranges at the mark with an offset. An old table that was current goes on taking the changes.
-func (s *State) BeginCopy(r *tablestream.Record, offset int64, wasCurrent bool) {
+func (s *State) BeginCopy(r *streamformat.Record, offset int64, wasCurrent bool) {
 	position, isOutdated := s.Position, !wasCurrent || s.IsRejected
 	s.Offset = offset
 	s.BeginLoad(r)
@@ -152,7 +152,7 @@ func (s *State) BeginCopy(r *tablestream.Record, offset int64, wasCurrent bool) 
 // A source that is restarted may begin a load at its last offset, and then repeat those changes. The replay must skip them, or they
 // would become past rows again. The ranges are read after the changes were first sent, so they have their effect. Only positions of
 // the same epoch are compared, since a source that has lost its state may count from the start.
-func (s *State) SkipRepeats(reached tablestream.Position) {
+func (s *State) SkipRepeats(reached streamformat.Position) {
 	if reached.Compare(s.Position) > 0 {
 		s.Position = reached
 		s.EditLoad(func(l *RangeLoad) { l.From = reached })
@@ -160,7 +160,7 @@ func (s *State) SkipRepeats(reached tablestream.Position) {
 }
 
 // BeginReplay ends a round of ranges at the mark with an offset, and goes back to the position at which the round has begun.
-func (s *State) BeginReplay(offset int64, mark *tablestream.RangeMark) {
+func (s *State) BeginReplay(offset int64, mark *streamformat.RangeMark) {
 	if s.Feed.IsOn {
 		s.Feed.Reached = s.Position
 	}
@@ -172,7 +172,7 @@ func (s *State) BeginReplay(offset int64, mark *tablestream.RangeMark) {
 
 	// Further rounds follow, whose rows must come before all changes in a history. So the changes get numbers above all that
 	// the load can use.
-	if mark.Step != tablestream.StepEnd && s.Mode == contract.History {
+	if mark.Step != streamformat.StepEnd && s.Mode == contract.History {
 		s.LastID = max(s.LastID, l.FirstID+idsPerLoad)
 	}
 	switch {
@@ -250,7 +250,7 @@ func (s *State) IsSound() bool {
 }
 
 // BeginComparison lets the table take the changes after a mark, with a shape in the epoch of that mark.
-func (s *State) BeginComparison(r *tablestream.Record, live *shapes.Shape) {
+func (s *State) BeginComparison(r *streamformat.Record, live *shapes.Shape) {
 	if !s.NeedsLoad || s.Cause == "" {
 		s.Cause = r.Reason
 	}
@@ -281,7 +281,7 @@ func (s *State) EndLoad() {
 }
 
 // SkipLoad notes that the table has all rows up to a record without a load.
-func (s *State) SkipLoad(r *tablestream.Record) {
+func (s *State) SkipLoad(r *streamformat.Record) {
 	s.BeginLoad(r)
 	s.EndLoad()
 }

@@ -3,29 +3,29 @@ package tablestate
 import (
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 func TestEachTransitionLeadsToItsPhaseAlsoAfterARestart(t *testing.T) {
-	s, r := State{Mode: contract.Mirror}, &tablestream.Record{}
-	r.Ranges = &tablestream.RangeMark{Step: tablestream.StepBegin}
+	s, r := State{Mode: contract.Mirror}, &streamformat.Record{}
+	r.Ranges = &streamformat.RangeMark{Step: streamformat.StepBegin}
 	for i, step := range []struct {
 		take func()
 		want follow.Phase
 	}{
 		{func() { s.NeedLoad("it is new") }, follow.AwaitingLoad},
 		{func() { s.BeginCopy(r, 1, false) }, follow.Copying},
-		{func() { s.BeginReplay(2, &tablestream.RangeMark{Step: tablestream.StepReplay}) }, follow.Replaying},
+		{func() { s.BeginReplay(2, &streamformat.RangeMark{Step: streamformat.StepReplay}) }, follow.Replaying},
 		{func() { s.BeginRound(2) }, follow.Copying},
-		{func() { s.BeginReplay(3, &tablestream.RangeMark{Step: tablestream.StepEnd}) }, follow.Replaying},
+		{func() { s.BeginReplay(3, &streamformat.RangeMark{Step: streamformat.StepEnd}) }, follow.Replaying},
 		{func() { s.RefuseSwap(contract.ErrPending) }, follow.AwaitingSwap},
 		{s.EndLoad, follow.Streaming},
 		{func() { s.BeginCopy(r, 4, true) }, follow.Copying},
 		{func() { s.NeedLoad("the old table can't follow") }, follow.Copying},
 		{func() { s.ForgetRanges("") }, follow.AwaitingLoad},
-		{func() { s.BeginLoad(&tablestream.Record{}) }, follow.InBlocks},
+		{func() { s.BeginLoad(&streamformat.Record{}) }, follow.InBlocks},
 		{func() { s.FailLoad(contract.ErrNeedsLoad, true) }, follow.AwaitingLoad},
 	} {
 		step.take()
@@ -41,7 +41,7 @@ func TestEachTransitionLeadsToItsPhaseAlsoAfterARestart(t *testing.T) {
 }
 
 func TestOnlyATableThatHasMissedChangesMayBeCompared(t *testing.T) {
-	r := &tablestream.Record{Header: tablestream.Header{Generation: 7}}
+	r := &streamformat.Record{Header: streamformat.Header{Generation: 7}}
 	for name, c := range map[string]struct {
 		take func(*State)
 		want bool
@@ -69,7 +69,7 @@ func TestOnlyATableThatHasMissedChangesMayBeCompared(t *testing.T) {
 func TestAStoredTableThatIsBeingComparedNeedsNoLoad(t *testing.T) {
 	s := State{Version: 1, Mode: contract.Mirror, HasLoaded: true, Hidden: "of former rules"}
 	s.NeedResync("the replication slot is lost")
-	s.BeginComparison(&tablestream.Record{Header: tablestream.Header{Generation: 7, Hidden: "9f2c"}}, nil)
+	s.BeginComparison(&streamformat.Record{Header: streamformat.Header{Generation: 7, Hidden: "9f2c"}}, nil)
 
 	expectStored(t, "state-v1-comparing.json", s)
 }

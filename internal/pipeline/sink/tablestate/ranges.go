@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // The rows of a range have the numbers FirstID + number × IDsPerRange and above, so that writers need not agree on them.
@@ -15,9 +16,9 @@ const (
 
 // RangeLoad is the stored state of a load in ranges. It is never changed, so a copy of a state is independent.
 type RangeLoad struct {
-	Round int                  `json:"round,omitempty"`
-	Start int64                `json:"start"` // the offset of the round's first record
-	From  tablestream.Position `json:"from"`  // the position before it
+	Round int                   `json:"round,omitempty"`
+	Start int64                 `json:"start"` // the offset of the round's first record
+	From  streamformat.Position `json:"from"`  // the position before it
 
 	HasChanges bool     `json:"has_changes,omitempty"` // the round has records that a replay has to apply
 	MayOverlap bool     `json:"may_overlap,omitempty"` // see Load.MayOverlap
@@ -25,7 +26,7 @@ type RangeLoad struct {
 	FirstID    int64    `json:"first_id,omitempty"`
 	LastID     int64    `json:"last_id,omitempty"`
 	Task       int64    `json:"task,omitempty"`    // of the last StepResume
-	Attempt    int64    `json:"attempt,omitempty"` // see tablestream.Receipt
+	Attempt    int64    `json:"attempt,omitempty"` // see streamformat.Receipt
 
 	Scope *tablestream.Scope `json:"scope,omitempty"` // nil: all rows
 
@@ -34,9 +35,9 @@ type RangeLoad struct {
 	WasOutdated bool  `json:"outdated,omitempty"` // the old table did not follow changes before it
 
 	// These are for a resync of past rows without a key, see [rowbuffer.Builder.addEarlyChange].
-	KeepsEarly bool                 `json:"keeps_early,omitempty"`
-	EarlyID    int64                `json:"early_id,omitempty"` // the last number that such a change has got in a history
-	Snapshot   tablestream.Position `json:"snapshot,omitzero"`  // set in the replay
+	KeepsEarly bool                  `json:"keeps_early,omitempty"`
+	EarlyID    int64                 `json:"early_id,omitempty"` // the last number that such a change has got in a history
+	Snapshot   streamformat.Position `json:"snapshot,omitzero"`  // set in the replay
 }
 
 // RangeSet is a set of the numbers of ranges.

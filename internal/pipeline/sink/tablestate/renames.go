@@ -3,7 +3,7 @@ package tablestate
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // LeftTopic is where a table has stopped in the topic of a name that it no longer has.
@@ -33,14 +33,14 @@ func (s *State) NoteLeft(left LeftTopic) {
 }
 
 // MoveTo lets the table go on with a record in the topic of its new name. position is that of the record.
-func (s *State) MoveTo(topic, history string, offset int64, position tablestream.Position) {
+func (s *State) MoveTo(topic, history string, offset int64, position streamformat.Position) {
 	s.NoteLeft(LeftTopic{s.Topic, s.History, s.Offset})
 	s.Topic, s.History, s.Offset, s.Barrier, s.NamedAt = topic, history, offset, 0, position
 	s.IsDropped, s.MovedTo, s.Staged, s.Rejoin = false, "", nil, Rejoin{}
 }
 
 // IsPast reports whether the table has gone on under its present name after a position. No rename at that position will reach it.
-func (s *State) IsPast(position tablestream.Position) bool {
+func (s *State) IsPast(position streamformat.Position) bool {
 	return s.Position.Compare(position) > 0 || s.NamedAt.Compare(position) > 0
 }
 

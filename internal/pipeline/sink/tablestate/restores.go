@@ -7,12 +7,13 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Trace is what a table needs to find its place in a topic that was restored from a backup. A state without
 // a trace is resynced after a restore, and does not notice that the backup has other rules.
 type Trace struct {
-	Run   int64  `json:"run,omitempty"`   // the ID of the tablestream.Run of the last record
+	Run   int64  `json:"run,omitempty"`   // the ID of the streamformat.Run of the last record
 	Rules string `json:"rules,omitempty"` // of that run
 
 	// RestoredRun is the first run after the last restore.
@@ -24,7 +25,7 @@ type Trace struct {
 	LastChangeMillis int64  `json:"last_change_ms,omitempty"` // when it was committed
 
 	// AlteredAt is at or after the position of the table's last schema change. A schema change does not move the table's Position.
-	AlteredAt tablestream.Position `json:"altered_at,omitzero"`
+	AlteredAt streamformat.Position `json:"altered_at,omitzero"`
 
 	// Fills is the checksum of the fills in the last definition that the table has followed.
 	Fills uint32 `json:"fills,omitempty"`
@@ -47,12 +48,12 @@ func (s *State) IsRejoining() bool { return s.Rejoin != Rejoin{} }
 
 // IsOffsetReused reports whether a record is new although the table has passed its offset, since a later run has made it. The
 // topic was then restored without the broker's knowledge, as from an older copy of a bucket or a snapshot of a disk.
-func (s *State) IsOffsetReused(offset int64, r *tablestream.Record) bool {
+func (s *State) IsOffsetReused(offset int64, r *streamformat.Record) bool {
 	return offset < s.Offset && s.Run != 0 && r.Run.ID > max(s.Run, s.RestoredRun) && !s.IsRejoining()
 }
 
 // RejoinAt returns what is proven when the table gets its first record of a restored topic.
-func (s *State) RejoinAt(origin connectapi.Origin, r *tablestream.Record) Rejoin {
+func (s *State) RejoinAt(origin connectapi.Origin, r *streamformat.Record) Rejoin {
 	if !s.isWhereRunBegins(origin, r) {
 		return Rejoin{History: origin.History}
 	}
@@ -63,8 +64,8 @@ func (s *State) RejoinAt(origin connectapi.Origin, r *tablestream.Record) Rejoin
 }
 
 // NoteRepeat adds to the Rejoin what a record of the restored topic proves.
-func (s *State) NoteRepeat(r *tablestream.Record) {
-	if s.isLastChangeIn(r) || s.IsDropped && r.Kind == tablestream.Drop {
+func (s *State) NoteRepeat(r *streamformat.Record) {
+	if s.isLastChangeIn(r) || s.IsDropped && r.Kind == streamformat.Drop {
 		s.Rejoin.HasMet = true
 	}
 	if s.Live == nil || s.Live.IsFor(r.Definition) && s.Fills == checksumOfFills(r.Definition) {
@@ -79,7 +80,7 @@ func (s *State) TopicHistory() string { return cmp.Or(s.Rejoin.History, s.Histor
 func (s *State) EndRejoin() { s.History, s.Rejoin = s.TopicHistory(), Rejoin{} }
 
 // NoteRun keeps the run of a record that the table has taken.
-func (s *State) NoteRun(r *tablestream.Record) {
+func (s *State) NoteRun(r *streamformat.Record) {
 	if r.Run.ID == 0 {
 		return
 	}
@@ -94,14 +95,14 @@ func (s *State) NoteRun(r *tablestream.Record) {
 
 // PassRun is called before a step may store an Offset beyond a record that is not yet taken. That record must not count as new
 // when it is read again.
-func (s *State) PassRun(r *tablestream.Record) {
+func (s *State) PassRun(r *streamformat.Record) {
 	if s.Run != 0 {
 		s.Run = max(s.Run, r.Run.ID)
 	}
 }
 
 // NoteAlteration is called before the table follows a record with other columns.
-func (s *State) NoteAlteration(r *tablestream.Record) {
+func (s *State) NoteAlteration(r *streamformat.Record) {
 	s.AlteredAt, _ = r.LastPosition() // an error is ignored, since the table fails when it applies a damaged record
 }
 
@@ -118,26 +119,26 @@ func checksumOfFills(d *tablestream.Definition) (sum uint32) {
 }
 
 // NoteLastChange is called when the table has taken a record of changes, of which c is the last.
-func (s *State) NoteLastChange(r *tablestream.Record, c *tablestream.Change) {
+func (s *State) NoteLastChange(r *streamformat.Record, c *streamformat.Change) {
 	s.LastChange, s.LastChangeMillis = checksumOf(r.Run, c), r.Millis+r.SpanMillis
 }
 
 // NoteTruncation is like NoteLastChange for a record of the kind Truncate.
-func (s *State) NoteTruncation(r *tablestream.Record) {
+func (s *State) NoteTruncation(r *streamformat.Record) {
 	s.LastChange, s.LastChangeMillis = checksumOfTruncation(r), r.Millis
 }
 
 // isLastChangeIn reports whether a record repeats the table's last change: the same row, at the same place of the same log.
 // A restored database may make the same change at the same place again, but only later.
-func (s *State) isLastChangeIn(r *tablestream.Record) bool {
+func (s *State) isLastChangeIn(r *streamformat.Record) bool {
 	if r.Millis+min(r.SpanMillis, 0) > s.LastChangeMillis {
 		return false
 	}
 
 	switch r.Kind {
-	case tablestream.Truncate:
+	case streamformat.Truncate:
 		return r.Position == s.Position && checksumOfTruncation(r) == s.LastChange
-	case tablestream.Changes:
+	case streamformat.Changes:
 		for c, err := range r.All() {
 			if err == nil && c.Position == s.Position && checksumOf(r.Run, c) == s.LastChange {
 				return true
@@ -147,13 +148,13 @@ func (s *State) isLastChangeIn(r *tablestream.Record) bool {
 	return false
 }
 
-func checksumOf(run tablestream.Run, c *tablestream.Change) uint32 {
-	sum := crc32.ChecksumIEEE(tablestream.AppendChange([]byte(run.Log), &tablestream.Change{Op: c.Op, Position: c.Position}))
+func checksumOf(run streamformat.Run, c *streamformat.Change) uint32 {
+	sum := crc32.ChecksumIEEE(streamformat.AppendChange([]byte(run.Log), &streamformat.Change{Op: c.Op, Position: c.Position}))
 	return crc32.Update(sum, crc32.IEEETable, c.Row)
 }
 
-func checksumOfTruncation(r *tablestream.Record) uint32 {
-	return checksumOf(r.Run, &tablestream.Change{Position: r.Position})
+func checksumOfTruncation(r *streamformat.Record) uint32 {
+	return checksumOf(r.Run, &streamformat.Change{Position: r.Position})
 }
 
 // isWhereRunBegins reports whether a record is the first one after a restore, and the table has had no change since the backup. It
@@ -162,7 +163,7 @@ func checksumOfTruncation(r *tablestream.Record) uint32 {
 // Three things must hold. The table has all records of the backup: it has come at least as far in the topic, and no earlier restore
 // has led it away from those records. The record's run directly follows a run that the table knows, so no other run has sent
 // records since the backup. And the table's position is not after the position at which the run begins.
-func (s *State) isWhereRunBegins(origin connectapi.Origin, r *tablestream.Record) bool {
+func (s *State) isWhereRunBegins(origin connectapi.Origin, r *streamformat.Record) bool {
 	from := r.Resumes
 	if from == nil || from.After == 0 || s.IsRejoining() {
 		return false

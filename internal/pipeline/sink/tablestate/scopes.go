@@ -5,6 +5,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Scopes is what a table stores about the resyncs of some of its rows.
@@ -64,7 +65,7 @@ func (s *State) Rescope(r Rescoping, departures int, cause string) {
 }
 
 // BeginScope is like BeginCopy for the load of a scope. The table must have all other rows.
-func (s *State) BeginScope(r *tablestream.Record, offset int64) {
+func (s *State) BeginScope(r *streamformat.Record, offset int64) {
 	before := *s
 	s.BeginCopy(r, offset, true)
 	s.SkipRepeats(before.Position)

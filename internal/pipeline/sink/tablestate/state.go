@@ -4,6 +4,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // State is what is stored with a table (I1). Its shapes are never changed, so a copy is independent.
@@ -26,18 +27,18 @@ type State struct {
 	Layout   tablestream.Layout `json:"layout,omitzero"`    // as the rules have it, see tablelayout.go
 	LayoutOf contract.Name      `json:"layout_of,omitzero"` // the former name of the table, if the rule for that counts
 
-	Topic    string               `json:"topic"`
-	History  string               `json:"history,omitempty"`
-	Offset   int64                `json:"offset"` // of the next record
-	Position tablestream.Position `json:"position"`
-	Barrier  int64                `json:"barrier,omitempty"`
-	LastID   int64                `json:"last_id,omitempty"`  // in the column with RoleID
-	FirstID  int64                `json:"first_id,omitempty"` // in that column, if the table continues another
+	Topic    string                `json:"topic"`
+	History  string                `json:"history,omitempty"`
+	Offset   int64                 `json:"offset"` // of the next record
+	Position streamformat.Position `json:"position"`
+	Barrier  int64                 `json:"barrier,omitempty"`
+	LastID   int64                 `json:"last_id,omitempty"`  // in the column with RoleID
+	FirstID  int64                 `json:"first_id,omitempty"` // in that column, if the table continues another
 
 	MinRows int64 `json:"min_rows,omitempty"` // that a mirror has at least, see rowcounts.go
 
 	// CheckedKeys is the position up to which no insert has met another row with its key, see repeatedkeys.go.
-	CheckedKeys tablestream.Position `json:"checked_keys,omitzero"`
+	CheckedKeys streamformat.Position `json:"checked_keys,omitzero"`
 
 	Trace // see restores.go
 
@@ -82,7 +83,7 @@ type State struct {
 	IsComparing bool   `json:"comparing,omitempty"`
 	MayCompare  bool   `json:"may_compare,omitempty"` // a comparison would meet the need for a load
 	WhyLoaded   string `json:"why_loaded,omitempty"`  // why it would not, for users
-	Hidden      string `json:"hidden,omitempty"`      // the tablestream.Header.Hidden that all its rows obey
+	Hidden      string `json:"hidden,omitempty"`      // the streamformat.Header.Hidden that all its rows obey
 
 	// IsAdopting says that a prepared table has begun with a comparison, and that neither that nor a load has ended yet.
 	IsAdopting bool `json:"adopting,omitempty"`
@@ -93,7 +94,7 @@ type State struct {
 
 	// These are for a [contract.Rebuilder].
 	Feed     Feed   `json:"feed,omitzero"`
-	FieldIDs string `json:"field_ids,omitempty"` // the tablestream.Header.FieldIDs of Live
+	FieldIDs string `json:"field_ids,omitempty"` // the streamformat.Header.FieldIDs of Live
 
 	// SkipsChanges is true if the table was adopted with its past rows, and takes no changes until its next load.
 	SkipsChanges bool `json:"gap,omitempty"`
@@ -115,11 +116,11 @@ type State struct {
 	MovedTo   string `json:"moved_to,omitempty"`
 
 	// These are for renames.go. NamedAt is the position at which the table has got its name, or has kept it despite a rename.
-	NamedAt    tablestream.Position `json:"named_at,omitzero"`
-	LeftTopics []LeftTopic          `json:"left_topics,omitempty"` // the oldest is first
+	NamedAt    streamformat.Position `json:"named_at,omitzero"`
+	LeftTopics []LeftTopic           `json:"left_topics,omitempty"` // the oldest is first
 }
 
-// Base has the [tablestream.Header.BaseEpoch] of an epoch.
+// Base has the [streamformat.Header.BaseEpoch] of an epoch.
 type Base struct {
 	Epoch string `json:"epoch"`
 	Of    string `json:"of"`

@@ -50,7 +50,7 @@ type Cascade struct {
 	wasOvertaken bool // when it was taken
 	failure      string
 	failedAt     time.Time
-	unchecked    []string // see [tablescan.Outcome]
+	unchecked    []string // see [reads.Outcome]
 }
 
 // Unchecked returns the only targets that the cascade's next repair has to compare, or nil if that is not known.

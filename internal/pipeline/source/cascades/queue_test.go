@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 )
 
 var orders, items = TableID{"shop", "orders"}, TableID{"shop", "items"}
@@ -101,7 +102,7 @@ func TestACascadeIsRepairedAgainIfALoadEndsDuringItsRepair(t *testing.T) {
 		q.Take(loadingTopics{}, q.Due(loadingTopics{}, 0, later), taker)
 		q.NoteLoaded(items, []string{"lake"})
 
-		if hasEnded, err := q.End(loadingTopics{}, taker, tablescan.Outcome{}, 0); !hasEnded || err != nil || len(q.queue) != wantLeft {
+		if hasEnded, err := q.End(loadingTopics{}, taker, reads.Outcome{}, 0); !hasEnded || err != nil || len(q.queue) != wantLeft {
 			t.Fatalf("repair %d leaves %d cascades (%t, %v)", round, len(q.queue), hasEnded, err)
 		}
 	}
@@ -112,7 +113,7 @@ func TestATableIsVerifiedOnceAfterALoadDuringWhichAnUpdateWasRepaired(t *testing
 		q, restarted, text, taker, later := newQueue(), newQueue(), "", &session{}, time.Now().Add(time.Hour)
 		q.Add(q.LinksFrom(orders)[0], Origin{}, tablescan.TupleOf([]byte("1")), isUpdate)
 		q.Take(loadingTopics{}, q.Due(loadingTopics{}, 0, later), taker)
-		_, endErr := q.End(loadingTopics{"items"}, taker, tablescan.Outcome{}, 0)
+		_, endErr := q.End(loadingTopics{"items"}, taker, reads.Outcome{}, 0)
 		q.Store(&text)
 
 		if err := errors.Join(endErr, restarted.Restore(text)); err != nil || len(restarted.queue) > 0 {
@@ -136,7 +137,7 @@ func TestATableIsVerifiedIfItsLoadEndsDuringTheRepairOfAnUpdate(t *testing.T) {
 	}
 
 	q.NoteLoaded(items, []string{"lake"})
-	_, err := q.End(loadingTopics{}, taker, tablescan.Outcome{}, 0)
+	_, err := q.End(loadingTopics{}, taker, reads.Outcome{}, 0)
 
 	if c := q.Due(loadingTopics{}, 0, later); err != nil || c == nil || !c.IsWhole() || c.Table != items {
 		t.Errorf("after the load, %+v is due (%v)", c, err)
@@ -149,8 +150,8 @@ func TestTheLoadsThatARepairAsksForAreNotVerified(t *testing.T) {
 	q.AddWhole(items, Origin{})
 	q.Take(loadingTopics{}, q.queue[0], taker)
 
-	_, firstErr := q.End(loadingTopics{}, taker, tablescan.Outcome{Reloads: map[string][]string{"items": {"past"}}}, barrier)
-	_, secondErr := q.End(loadingTopics{"items"}, taker, tablescan.Outcome{IsEverywhere: true}, barrier)
+	_, firstErr := q.End(loadingTopics{}, taker, reads.Outcome{Reloads: map[string][]string{"items": {"past"}}}, barrier)
+	_, secondErr := q.End(loadingTopics{"items"}, taker, reads.Outcome{IsEverywhere: true}, barrier)
 	q.NoteLoaded(items, []string{"past"})
 
 	if err := errors.Join(firstErr, secondErr); err != nil || len(q.queue) > 0 {
@@ -163,7 +164,7 @@ func TestAHistoryIsLoadedAgainOnlyOnceForAnOvertakenCascade(t *testing.T) {
 	q.open(Cascade{Table: items, IsOvertaken: true})
 	q.Take(loadingTopics{}, q.Due(loadingTopics{}, 0, later), taker)
 
-	_, err := q.End(loadingTopics{"items"}, taker, tablescan.Outcome{Reloads: map[string][]string{"items": {"past"}}}, 0)
+	_, err := q.End(loadingTopics{"items"}, taker, reads.Outcome{Reloads: map[string][]string{"items": {"past"}}}, 0)
 	q.NoteLoaded(items, []string{"past"})
 
 	if err != nil || slices.ContainsFunc(q.queue, func(c *Cascade) bool { return c.IsOvertaken }) {
@@ -180,7 +181,7 @@ func TestTablesThatReferToEachOtherDoNotLoadAHistoryInTurn(t *testing.T) {
 	repair := func(loading loadingTopics, reloads map[string][]string) (wasOvertaken bool) {
 		wasOvertaken = q.queue[0].IsOvertaken
 		q.Take(loading, q.queue[0], taker)
-		if _, err := q.End(loading, taker, tablescan.Outcome{Reloads: reloads}, 0); err != nil {
+		if _, err := q.End(loading, taker, reads.Outcome{Reloads: reloads}, 0); err != nil {
 			t.Fatal(err)
 		}
 		return wasOvertaken
@@ -247,7 +248,7 @@ func TestOnlyUncheckedTargetsAreComparedUntilACascadeGrows(t *testing.T) {
 	c := q.queue[0]
 
 	q.Take(tables, c, taker)
-	_, err := q.End(tables, taker, tablescan.Outcome{Failure: "it is down", Unchecked: []string{"lake"}}, 0)
+	_, err := q.End(tables, taker, reads.Outcome{Failure: "it is down", Unchecked: []string{"lake"}}, 0)
 	afterFailure := c.Unchecked()
 	q.deleteOrders(1)
 
@@ -261,7 +262,7 @@ func TestTheNextCascadeRestsAsTheRepairAsksUnlessABarrierAwaitsIt(t *testing.T) 
 	q.deleteOrders(1)
 	q.Take(tables, q.Due(tables, 0, now.Add(time.Minute)), taker)
 
-	_, err := q.End(tables, taker, tablescan.Outcome{RestMillis: (4 * time.Minute).Milliseconds()}, 0)
+	_, err := q.End(tables, taker, reads.Outcome{RestMillis: (4 * time.Minute).Milliseconds()}, 0)
 	q.Add(q.LinksFrom(orders)[0], q.NewOrigin(0), tablescan.TupleOf([]byte("1")), false)
 
 	if err != nil || q.Due(tables, 0, now.Add(3*time.Minute)) != nil || q.WaitingSince(tables)["items"].IsZero() {

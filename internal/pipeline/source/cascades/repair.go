@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 )
 
 // Tables describes what a source sends.
@@ -48,21 +48,21 @@ func (t *Table) ColumnsOf(names []string) (indexes []int) {
 }
 
 // RepairOf describes a cascade for the worker.
-func (q *Queue) RepairOf(tables Tables, c *Cascade) *tablescan.Cascade {
+func (q *Queue) RepairOf(tables Tables, c *Cascade) *reads.Cascade {
 	if links := q.LinksOf(c); len(links) == 1 && slices.Equal(links[0].Columns, c.Columns) && links[0].Parent == c.Parent {
-		return &tablescan.Cascade{Links: q.resolveLinks(tables, c, links[0]), Values: slices.Clone(c.Values)}
+		return &reads.Cascade{Links: q.resolveLinks(tables, c, links[0]), Values: slices.Clone(c.Values)}
 	}
-	return &tablescan.Cascade{Links: []tablescan.Link{{Whole: q.topicsReachedBy(tables, c)}}}
+	return &reads.Cascade{Links: []reads.Link{{Whole: q.topicsReachedBy(tables, c)}}}
 }
 
 // resolveLinks describes the link of a cascade, and those after it.
-func (q *Queue) resolveLinks(tables Tables, c *Cascade, first *Link) []tablescan.Link {
-	links, shortcuts := spread(first), map[*Link][]tablescan.Shortcut(nil)
+func (q *Queue) resolveLinks(tables Tables, c *Cascade, first *Link) []reads.Link {
+	links, shortcuts := spread(first), map[*Link][]reads.Shortcut(nil)
 	if c.IsUpdate {
 		links, shortcuts = q.withShortcuts(links)
 	}
 
-	resolved := make([]tablescan.Link, len(links))
+	resolved := make([]reads.Link, len(links))
 	for i, l := range links {
 		resolved[i].Shortcuts = shortcuts[l]
 		if !resolveLink(tables, &resolved[i], l) {
@@ -83,7 +83,7 @@ func (q *Queue) resolveLinks(tables Tables, c *Cascade, first *Link) []tablescan
 }
 
 // resolveLink sets the columns of a link, and reports whether its rows can be found by the values of its parent.
-func resolveLink(tables Tables, resolved *tablescan.Link, l *Link) bool {
+func resolveLink(tables Tables, resolved *reads.Link, l *Link) bool {
 	parent, child := tables.Replicated(l.Parent), tables.Replicated(l.Table)
 	from, to := parent.ColumnsOf(l.ParentColumns), child.ColumnsOf(l.Columns)
 	for _, i := range from {
@@ -106,8 +106,8 @@ func resolveLink(tables Tables, resolved *tablescan.Link, l *Link) bool {
 
 // withShortcuts adds links from the parent of the first link to the tables that its values are passed down to. It returns the
 // shortcuts of each link.
-func (g *graph) withShortcuts(links []*Link) ([]*Link, map[*Link][]tablescan.Shortcut) {
-	shortcuts := map[*Link][]tablescan.Shortcut{}
+func (g *graph) withShortcuts(links []*Link) ([]*Link, map[*Link][]reads.Shortcut) {
+	shortcuts := map[*Link][]reads.Shortcut{}
 	for queue := []*Link{links[0]}; len(queue) > 0; queue = queue[1:] {
 		l := queue[0]
 		for _, next := range g.byParent[l.Table] {
@@ -120,7 +120,7 @@ func (g *graph) withShortcuts(links []*Link) ([]*Link, map[*Link][]tablescan.Sho
 			if index < 0 {
 				index, links, queue = len(links), spread(append(links, direct)...), append(queue, direct)
 			}
-			shortcuts[l] = append(shortcuts[l], tablescan.Shortcut{Link: index, Texts: texts})
+			shortcuts[l] = append(shortcuts[l], reads.Shortcut{Link: index, Texts: texts})
 		}
 	}
 	return links, shortcuts

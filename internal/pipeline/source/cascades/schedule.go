@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 )
 
 const (
@@ -80,7 +80,7 @@ type restKey struct {
 func (c *Cascade) restKey() restKey { return restKey{c.Table, c.IsWhole()} }
 
 // Take notes that a session has begun to repair the cascade, so that no other session gets it meanwhile. It returns
-// the loads that the repair need not wait for; see [tablescan.Cascade].
+// the loads that the repair need not wait for; see [reads.Cascade].
 func (q *Queue) Take(tables Tables, c *Cascade, taker Taker) (loading map[string]string) {
 	c.taker, c.takenAt, c.loadedAtTake, c.wasOvertaken = taker, time.Now(), len(c.Loaded), c.IsOvertaken
 	return q.deferVerifications(tables, c)
@@ -89,7 +89,7 @@ func (q *Queue) Take(tables Tables, c *Cascade, taker Taker) (loading map[string
 // End is called when a session has repaired its cascade, or has failed to. It reports false, and keeps it, if a barrier waits
 // for the cascade and not all targets have the repair yet. The cascade stays in the queue if a load has ended during the
 // repair, or if it was overtaken then.
-func (q *Queue) End(tables Tables, taker Taker, o tablescan.Outcome, barrier int64) (hasEnded bool, _ error) {
+func (q *Queue) End(tables Tables, taker Taker, o reads.Outcome, barrier int64) (hasEnded bool, _ error) {
 	i := slices.IndexFunc(q.queue, func(c *Cascade) bool { return c.taker == taker })
 	if i < 0 {
 		return false, errors.New("the session has no cascade")

@@ -48,7 +48,7 @@ func (c Content) withoutMappings() Content {
 	return c
 }
 
-// listFieldIDs returns the value for [tablestream.Header.FieldIDs].
+// listFieldIDs returns the value for [streamformat.Header.FieldIDs].
 func (p *planner) listFieldIDs() string {
 	const idLength = 8
 

@@ -30,7 +30,7 @@ type Plan struct {
 	// ValuesID is like the epoch, but stays if only settings for search indexes or the lengths of texts change.
 	ValuesID string
 
-	FieldIDs string // see [tablestream.Header]
+	FieldIDs string // see [streamformat.Header]
 
 	Masked    []string // the fields of the root that have a mask, or within which a column has one
 	Joins     Joins    // that were found by foreign keys

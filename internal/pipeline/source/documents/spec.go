@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 const (
@@ -29,7 +30,7 @@ type Spec struct {
 	// Limit is the size above which a document is left out: MaxBytes, or the limit for rows if that is lower.
 	Limit int `json:"-"`
 
-	Vectors map[string]tablestream.VectorRule `json:"vectors,omitempty"`
+	Vectors map[string]streamspec.VectorRule `json:"vectors,omitempty"`
 
 	tables []string // that it names
 }

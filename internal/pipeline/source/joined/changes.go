@@ -9,8 +9,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Fresh changes wait for others for freshLinger, unless there are maxFresh.
@@ -143,9 +143,9 @@ func (s *Set) do(ctx context.Context, log Log, d *Document, work work) error {
 	err := log.AwaitStreamed(ctx)
 	if err == nil {
 		err = work(ctx, func(key, document []byte) error {
-			change := tablestream.Change{Op: tablestream.Update, Row: document, Originals: d.builder.Originals()}
+			change := streamformat.Change{Op: streamformat.Update, Row: document, Originals: d.builder.Originals()}
 			if document == nil {
-				change = tablestream.Change{Op: tablestream.Delete, Row: key}
+				change = streamformat.Change{Op: streamformat.Delete, Row: key}
 			}
 			d.stream.Add(&change)
 			flushErr = s.Host.FlushIfFull(ctx)

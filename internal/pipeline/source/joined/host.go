@@ -6,6 +6,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Host is the source's task.
@@ -60,7 +61,7 @@ type Stream interface {
 	// Define reports whether a definition replaces another. wasSent says that sinks may know the stream from an earlier task.
 	Define(d *tablestream.Definition, wasSent bool) (isRedefined bool)
 
-	Add(c *tablestream.Change)
+	Add(c *streamformat.Change)
 	Invalidate(reason string)
 	Drop()
 

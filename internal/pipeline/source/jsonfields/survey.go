@@ -6,7 +6,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablescan"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 )
 
@@ -31,7 +31,7 @@ type Survey struct {
 type sightings struct {
 	count  int
 	byKind [table.Struct]int
-	digits tablescan.Digits
+	digits plans.Digits
 }
 
 // Add adds a valid document.
@@ -77,10 +77,10 @@ func (s *Survey) addValue(path string, kind table.Kind, text string) {
 }
 
 // Fields returns the usual fields, each with the type that most of its values have.
-func (s *Survey) Fields() (fields []tablescan.SampledField) {
+func (s *Survey) Fields() (fields []plans.SampledField) {
 	for _, path := range s.paths {
 		if seen := s.byPath[path]; seen.count*rarity >= s.documents && len(fields) < maxProposed {
-			fields = append(fields, tablescan.SampledField{Path: path, Type: seen.typeName()})
+			fields = append(fields, plans.SampledField{Path: path, Type: seen.typeName()})
 		}
 	}
 	return fields

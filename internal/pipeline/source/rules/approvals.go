@@ -7,6 +7,8 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // No log says where the values of a column come from. A migration may convert a hidden column into a new one, and no comparison
@@ -62,7 +64,7 @@ func (s *Set) causesGiven(t *Table, column int, doesWait map[int]bool) (causes [
 		if hider := s.hiderOf(c); hider != nil {
 			causes = append(causes, cause{namesakeID, fmt.Sprintf("the rule for %q hides a column of this name", hider.Match)})
 		}
-		if c.IsNew && !isBoolean(c) && r.NewColumns != tablestream.AllowNewColumns {
+		if c.IsNew && !isBoolean(c) && r.NewColumns != streamspec.AllowNewColumns {
 			causes = append(causes, cause{newID, "it is new, and may have got hidden values"})
 		}
 	}
@@ -171,10 +173,10 @@ func (s *Set) waitsForItsValues(t *Table, column int) bool {
 }
 
 // WaitingIn returns the waiting columns of a table.
-func (s *Set) WaitingIn(t *Table) (waiting []tablestream.WaitingColumn) {
+func (s *Set) WaitingIn(t *Table) (waiting []streamformat.WaitingColumn) {
 	for i, c := range t.Columns {
 		if reason := s.WhyWaits(t, i); reason != "" {
-			waiting = append(waiting, tablestream.WaitingColumn{Name: c.Name, Reason: reason})
+			waiting = append(waiting, streamformat.WaitingColumn{Name: c.Name, Reason: reason})
 		}
 	}
 	return waiting
@@ -215,7 +217,7 @@ func (s *Set) hidesAnything(t *Table) bool {
 
 // markNew lets a column wait as a new one, unless the table's rule has turned that off.
 func (s *Set) markNew(t *Table, c *Column) {
-	c.IsNew = c.IsNew || s.ruleFor(t.Name).NewColumns != tablestream.AllowNewColumns
+	c.IsNew = c.IsNew || s.ruleFor(t.Name).NewColumns != streamspec.AllowNewColumns
 }
 
 // noteNewColumns marks those of a table's next columns that it has not had so far, if it hides anything before or afterwards.

@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 func declaredAs(t connectapi.Type, name, length string) *connectapi.Schema {
@@ -22,10 +23,10 @@ var (
 )
 
 // applyToColumn applies a rule to a table whose only column is v.
-func applyToColumn(t *testing.T, r tablestream.Rule, schema *connectapi.Schema) (*Result, *Table) {
+func applyToColumn(t *testing.T, r streamspec.Rule, schema *connectapi.Schema) (*Result, *Table) {
 	t.Helper()
 	r.Match = "t"
-	text, _ := json.Marshal([]tablestream.Rule{r})
+	text, _ := json.Marshal([]streamspec.Rule{r})
 	set, err := Parse(string(text), "secret")
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +61,7 @@ func TestMySQLBooleansCompareWithBooleansAndNumbers(t *testing.T) {
 		`row.v == (size("a") == 1)`:     "[1]",
 		`[false].exists(x, x == row.v)`: "[0]",
 	} {
-		result, _ := applyToColumn(t, tablestream.Rule{Where: where}, mySQLBoolean)
+		result, _ := applyToColumn(t, streamspec.Rule{Where: where}, mySQLBoolean)
 
 		var taken []any
 		for _, value := range []any{int16(0), int16(1), int16(2), nil} {
@@ -76,7 +77,7 @@ func TestMySQLBooleansCompareWithBooleansAndNumbers(t *testing.T) {
 }
 
 func TestMySQLEvaluatesAComparisonWithFalse(t *testing.T) {
-	result, source := applyToColumn(t, tablestream.Rule{Where: "row.v == false"}, mySQLBoolean)
+	result, source := applyToColumn(t, streamspec.Rule{Where: "row.v == false"}, mySQLBoolean)
 
 	if got := result.Projections[0].Prefilter(source, tablestream.MySQL); got != "`v` = 0" {
 		t.Errorf("the source gets the condition %q", got)
@@ -87,7 +88,7 @@ func TestOnlyAFilterWithAnotherMeaningGetsAnotherEpoch(t *testing.T) {
 	for where, isCorrected := range map[string]bool{"row.v != true": true, "row.v != 1": false} {
 		released := Digest("", where, nil, []string{"v", "1", "integer"})
 
-		result, _ := applyToColumn(t, tablestream.Rule{Where: where}, mySQLBoolean)
+		result, _ := applyToColumn(t, streamspec.Rule{Where: where}, mySQLBoolean)
 
 		if hasChanged := result.Definition.Epoch != released; hasChanged != isCorrected {
 			t.Errorf("%s has another epoch than in earlier releases: %t", where, hasChanged)
@@ -126,7 +127,7 @@ func TestAComparisonThatIsNeverEqualWarnsOrPauses(t *testing.T) {
 		{padded, `row.v != "äb  " && row.v.trim() != "ab"`, fine},
 		{uuid, `row.v != "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11"`, pauses},
 	} {
-		result, _ := applyToColumn(t, tablestream.Rule{Where: c.where}, c.schema)
+		result, _ := applyToColumn(t, streamspec.Rule{Where: c.where}, c.schema)
 
 		got, message := fine, ""
 		if result.Problem != nil {
@@ -141,7 +142,7 @@ func TestAComparisonThatIsNeverEqualWarnsOrPauses(t *testing.T) {
 }
 
 func TestAComputedColumnThatIsNeverEqualOnlyWarns(t *testing.T) {
-	result, _ := applyToColumn(t, tablestream.Rule{Add: map[string]string{"w": `row.v != "4"`}}, connectapi.OptionalInt32Schema)
+	result, _ := applyToColumn(t, streamspec.Rule{Add: map[string]string{"w": `row.v != "4"`}}, connectapi.OptionalInt32Schema)
 
 	if warnings := result.Projections[0].Warnings; result.Problem != nil || len(warnings) != 1 {
 		t.Errorf("got the problem %v and the warnings %v", result.Problem, warnings)
@@ -149,7 +150,7 @@ func TestAComputedColumnThatIsNeverEqualOnlyWarns(t *testing.T) {
 }
 
 func TestArraysWithNaNAndInfinitiesHaveHashesOfTheirOwn(t *testing.T) {
-	result, _ := applyToColumn(t, tablestream.Rule{Mask: map[string]string{"v": "hash"}}, floatArray)
+	result, _ := applyToColumn(t, streamspec.Rule{Mask: map[string]string{"v": "hash"}}, floatArray)
 
 	hashes := map[string]bool{}
 	for _, array := range [][]any{{1.0, math.NaN()}, {2.0, math.NaN()}, {1.0, math.Inf(1)}, {1.0, math.Inf(-1)}, {1.0, nil}} {

@@ -3,7 +3,7 @@ package rules
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // A table that appears after the first run may be a copy of another one, as a backup or the first step of a migration is. It may
@@ -71,7 +71,7 @@ func (s *Set) noteOriginal(t, before, original *Table) {
 	isOwn := func(name string) bool { return !isOfSameRule && t.hasName(name) && !original.hasName(name) }
 
 	// In a table that does not look like a copy, a column may only share the new name of a hidden one. So the user has to decide.
-	allowsNewColumns := s.ruleFor(t.Name).NewColumns == tablestream.AllowNewColumns
+	allowsNewColumns := s.ruleFor(t.Name).NewColumns == streamspec.AllowNewColumns
 	looksLikeCopy := original.hasColumnsOf(before) || s.isLike(before, original) || allowsNewColumns
 	for i := range original.Columns {
 		old := &original.Columns[i]

@@ -18,6 +18,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // The text of a vector leaves the pipeline for the server of a model. So its expression does not read the source's row, as that of
@@ -33,10 +35,10 @@ const (
 	modelParameter = "penstock.model"
 )
 
-// vectorRule is a compiled [tablestream.VectorRule].
+// vectorRule is a compiled [streamspec.VectorRule].
 type vectorRule struct {
 	name, modelName string
-	model           tablestream.Model
+	model           streamspec.Model
 	text            *expression
 }
 
@@ -47,7 +49,7 @@ type VectorRules []vectorRule
 func (s *Set) UseModels(text string) (err error) {
 	if strings.TrimSpace(text) != "" {
 		if err := json.Unmarshal([]byte(text), &s.models); err != nil {
-			return fmt.Errorf("reading %s: %w", tablestream.ModelsKey, err)
+			return fmt.Errorf("reading %s: %w", streamspec.ModelsKey, err)
 		}
 	}
 
@@ -60,7 +62,7 @@ func (s *Set) UseModels(text string) (err error) {
 }
 
 // CompileVectors checks all that does not depend on the columns of a table.
-func (s *Set) CompileVectors(given map[string]tablestream.VectorRule) (compiled VectorRules, _ error) {
+func (s *Set) CompileVectors(given map[string]streamspec.VectorRule) (compiled VectorRules, _ error) {
 	if len(given) > maxVectors {
 		return nil, fmt.Errorf("vectors: a table may have %d", maxVectors)
 	}
@@ -271,7 +273,7 @@ func (v boundVector) textOf(values []connectapi.Value, unavailable []int) tables
 	if strings.TrimSpace(text) == "" {
 		return tablestream.VectorText{}
 	}
-	return tablestream.VectorText{State: state, Hash: tablestream.HashText(v.modelID, text), Text: text}
+	return tablestream.VectorText{State: state, Hash: streamformat.HashText(v.modelID, text), Text: text}
 }
 
 // textLines makes the text for the result of an expression. A list gives a line for each element that is not empty. That takes the

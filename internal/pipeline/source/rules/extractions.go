@@ -14,6 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/jsonfields"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // extractedPrefix begins the ID of an extracted column.
@@ -197,7 +198,7 @@ func (s *Set) extend(p *Result, t *Table) extendedTable {
 	for _, name := range slices.Sorted(maps.Keys(r.Extract)) {
 		given := r.Extract[name]
 		e := &extractor{Field: r.fields[name], name: name, hidden: hidingOf(name)}
-		if e.source = t.Find(given.From); r.OnError != tablestream.SetNullOnError {
+		if e.source = t.Find(given.From); r.OnError != streamspec.SetNullOnError {
 			e.misfit = failure(fmt.Sprintf("column %s is no JSON, or has a value at %s that the type %s of column %s does not hold",
 				given.From, given.Path, given.Type, name))
 		}

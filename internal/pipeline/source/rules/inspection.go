@@ -4,16 +4,17 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // RuleOf returns the rule for a table as the user has written it, or the zero value if none matches. Its Exclude and Mask
 // include those for all tables.
-func (s *Set) RuleOf(name tablestream.Name) tablestream.Rule {
+func (s *Set) RuleOf(name tablestream.Name) streamspec.Rule {
 	r := s.ruleFor(name).Rule
 	if s.common != nil {
-		r.Exclude, r.Mask = slices.Concat(r.Exclude, s.common.Exclude), tablestream.JoinMasks(r.Mask, s.common.Mask)
+		r.Exclude, r.Mask = slices.Concat(r.Exclude, s.common.Exclude), streamspec.JoinMasks(r.Mask, s.common.Mask)
 	}
 	return r
 }
@@ -35,8 +36,8 @@ func (s *Set) HidesRows() bool {
 }
 
 // PlanColumn says what the rules do to a column of a table. It leaves the type to the caller.
-func (s *Set) PlanColumn(t *Table, column int) tablescan.PlannedColumn {
-	planned := tablescan.PlannedColumn{Name: t.Columns[column].Name, Rule: s.MaskOf(t, column)}
+func (s *Set) PlanColumn(t *Table, column int) plans.PlannedColumn {
+	planned := plans.PlannedColumn{Name: t.Columns[column].Name, Rule: s.MaskOf(t, column)}
 	if s.waits(t, column) {
 		planned.Rule = tablestream.Waiting
 	}
@@ -47,9 +48,9 @@ func (s *Set) PlanColumn(t *Table, column int) tablescan.PlannedColumn {
 }
 
 // PlanNewColumn is like PlanColumn for a column of the table's stream that the source does not have.
-func (s *Set) PlanNewColumn(t *Table, c tablestream.Column) tablescan.PlannedColumn {
+func (s *Set) PlanNewColumn(t *Table, c tablestream.Column) plans.PlannedColumn {
 	if c.ExtractedFrom == "" {
-		return tablescan.PlannedColumn{Name: c.Name, Rule: "add"}
+		return plans.PlannedColumn{Name: c.Name, Rule: "add"}
 	}
-	return tablescan.PlannedColumn{Name: c.Name, Rule: cmp.Or(s.RuleOf(t.Name).Mask[c.Name], "add")}
+	return plans.PlannedColumn{Name: c.Name, Rule: cmp.Or(s.RuleOf(t.Name).Mask[c.Name], "add")}
 }

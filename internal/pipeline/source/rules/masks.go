@@ -6,7 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -45,7 +45,7 @@ func (p *Projection) IsMasked(column int) bool {
 
 // appendHashMask appends the masked form of the value in p.text.
 func (p *Projection) appendHashMask(dst []byte) []byte {
-	p.text = tablestream.AppendHash(p.text[:0], p.mac, p.text)
+	p.text = streamspec.AppendHash(p.text[:0], p.mac, p.text)
 	return connectapi.AppendBytes(dst, p.text)
 }
 
@@ -60,10 +60,10 @@ func CheckSecret(secret string) error {
 	switch {
 	case reference.MatchString(secret):
 		return fmt.Errorf("%s refers to a provider that this worker does not have: add it to the worker's config.providers",
-			settingname.Of(tablestream.SecretKey))
+			settingname.Of(streamspec.SecretKey))
 	case len(secret) < minSecretBytes:
 		return fmt.Errorf("%s must have at least %d bytes, so that nobody can guess it: make one with openssl rand -hex 32",
-			settingname.Of(tablestream.SecretKey), minSecretBytes)
+			settingname.Of(streamspec.SecretKey), minSecretBytes)
 	}
 	return nil
 }

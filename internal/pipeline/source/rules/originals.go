@@ -8,10 +8,11 @@ import (
 
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
-	connectapi "github.com/penstockio/penstock/connect-api"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // AppendOriginals appends the originals of the replicated row. The original of a hidden column never leaves this
@@ -32,7 +33,7 @@ func (p *Projection) AppendOriginals(dst tablestream.Originals, row *Row) tables
 		case o.isText && original.Loss == "": // the text of the field is all that a target needs
 			continue
 		case o.isHashed:
-			original = tablestream.Original{Loss: tablestream.LossOfHash, Data: tablestream.AppendHash(nil, p.mac, original.Data)}
+			original = tablestream.Original{Loss: tablestream.LossOfHash, Data: streamspec.AppendHash(nil, p.mac, original.Data)}
 		case o.isText:
 			original.Form = ""
 		}

@@ -12,6 +12,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Row is a row of a source table. It has the fields of cdc.Row, which converts to it without a copy.
@@ -252,7 +253,7 @@ func (p *Projection) AppendUnchanged(dst []int, before, after *Row) []int {
 	}
 
 	// Two values with originals may differ although their fields are equal.
-	if len(after.Data) < tablestream.MinUnchangedBytes || len(before.Originals)+len(after.Originals) > 0 {
+	if len(after.Data) < streamformat.MinUnchangedBytes || len(before.Originals)+len(after.Originals) > 0 {
 		return dst
 	}
 
@@ -261,7 +262,7 @@ func (p *Projection) AppendUnchanged(dst []int, before, after *Row) []int {
 		if source < 0 {
 			continue
 		}
-		if value := after.Value(source); len(value) >= tablestream.MinUnchangedBytes && bytes.Equal(value, before.Value(source)) {
+		if value := after.Value(source); len(value) >= streamformat.MinUnchangedBytes && bytes.Equal(value, before.Value(source)) {
 			dst = append(dst, i)
 		}
 	}

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Restricts reports whether any rule hides a column or filters rows.
@@ -12,7 +13,7 @@ func (s *Set) Restricts() bool {
 // AddQuery has the result of a query replicated, even if no rule matches its name. Its key counts like one that a rule names.
 func (s *Set) AddQuery(name tablestream.Name, key []string) {
 	if !s.Replicates(name) {
-		s.rules = append(s.rules, &rule{Rule: tablestream.Rule{Match: name.String()}})
+		s.rules = append(s.rules, &rule{Rule: streamspec.Rule{Match: name.String()}})
 	}
 	if s.queryKeys == nil {
 		s.queryKeys = map[tablestream.Name][]string{}

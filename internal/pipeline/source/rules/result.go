@@ -14,10 +14,11 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // shardColumn is the column of a merged table that names the shard a row came from.
-const shardColumn = tablestream.ShardColumn
+const shardColumn = streamspec.ShardColumn
 
 // Result maps one or more source tables to one replicated table.
 type Result struct {
@@ -147,7 +148,7 @@ func (s *Set) apply(p *Result, name tablestream.Name, tables []*Table) *Result {
 	return p
 }
 
-// Hidden returns the value for [tablestream.Header.Hidden]. Unlike the epoch, it is the same in each pipeline with the same rules.
+// Hidden returns the value for [streamformat.Header.Hidden]. Unlike the epoch, it is the same in each pipeline with the same rules.
 func (p *Result) Hidden() string {
 	if len(p.hidings) == 0 {
 		return ""
@@ -180,7 +181,7 @@ func (p *Result) noteExclusion(values ...any) {
 	}
 }
 
-// BaseEpoch returns the value for [tablestream.Header.BaseEpoch].
+// BaseEpoch returns the value for [streamformat.Header.BaseEpoch].
 func (p *Result) BaseEpoch() string {
 	base := slices.DeleteFunc(slices.Clone(p.identity), func(part any) bool {
 		_, isExclusion := part.(exclusion)
@@ -202,7 +203,7 @@ func (p *Result) note(problem error) {
 func (s *Set) project(p *Result, t *Table) *Projection {
 	r := s.ruleFor(t.Name)
 	projection := &Projection{mac: hmac.New(sha256.New, s.secret), sendsOriginals: s.SendsOriginals}
-	projection.setsNull = r.OnError == tablestream.SetNullOnError
+	projection.setsNull = r.OnError == streamspec.SetNullOnError
 	p.identity = append(p.identity, t.Epoch, r.Where, r.Add)
 	if projection.setsNull { // without it, those nulls are wrong
 		p.identity = append(p.identity, r.OnError)
@@ -396,7 +397,7 @@ func (p *Result) merge(name tablestream.Name, tables []*Table, server string) {
 	for i, projection := range p.Projections {
 		shard := tables[i].Name.String()
 		if server != "" {
-			shard = tablestream.ShardPrefix(server) + shard
+			shard = streamspec.ShardPrefix(server) + shard
 		} else if tables[i].Name.Namespace == name.Namespace {
 			shard = tables[i].Name.Table
 		}

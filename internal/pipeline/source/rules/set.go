@@ -11,6 +11,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/jsonfields"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
@@ -33,9 +34,9 @@ func (h hiding) String() string {
 
 // Set is the rules of a connector, in their order.
 type Set struct {
-	SendsOriginals bool   // see tablestream.OriginalsKey
-	Server         string // see tablestream.ServerKey
-	Namespace      string // see tablestream.NamespaceKey
+	SendsOriginals bool   // see streamspec.OriginalsKey
+	Server         string // see streamspec.ServerKey
+	Namespace      string // see streamspec.NamespaceKey
 
 	// SplitsFields is true for topics, where a former name is that of a field whose values are in several columns.
 	SplitsFields bool
@@ -47,19 +48,19 @@ type Set struct {
 	Lists func(name string) bool
 
 	rules      []*rule
-	common     *rule // see tablestream.Rule.IsCommon; may be nil
+	common     *rule // see streamspec.Rule.IsCommon; may be nil
 	isImplicit bool  // no rule was given, so all tables are taken
 
 	hiders map[string]*rule // the first rule that hides a name, by that name in lower case
 
 	secret []byte
-	models map[string]tablestream.Model
+	models map[string]streamspec.Model
 
 	queryKeys map[tablestream.Name][]string // see AddQuery
 }
 
 type rule struct {
-	tablestream.Rule
+	streamspec.Rule
 	where  *expression // nil: all rows
 	added  map[string]*expression
 	fields map[string]*jsonfields.Field // of Extract
@@ -69,7 +70,7 @@ type rule struct {
 
 // Parse compiles the value of replica.rules. Its errors name the rule.
 func Parse(text, secret string) (*Set, error) {
-	var given []tablestream.Rule
+	var given []streamspec.Rule
 	decoder := json.NewDecoder(strings.NewReader(cmp.Or(strings.TrimSpace(text), "[]")))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&given); err != nil {
@@ -80,8 +81,8 @@ func Parse(text, secret string) (*Set, error) {
 	}
 
 	s := &Set{secret: []byte(secret), hiders: map[string]*rule{}}
-	if s.isImplicit = !slices.ContainsFunc(given, func(r tablestream.Rule) bool { return !r.IsCommon }); s.isImplicit {
-		given = append(given, tablestream.Rule{Match: "*"})
+	if s.isImplicit = !slices.ContainsFunc(given, func(r streamspec.Rule) bool { return !r.IsCommon }); s.isImplicit {
+		given = append(given, streamspec.Rule{Match: "*"})
 	}
 
 	var problems []error
@@ -134,9 +135,9 @@ func (r *rule) compile(hasSecret bool) (err error) {
 		return fmt.Errorf("to is %q, but must be the name of one table", r.To)
 	case len(slices.Compact(slices.Sorted(slices.Values(r.Key)))) < len(r.Key):
 		return errors.New("key has a column twice")
-	case r.NewColumns != "" && r.NewColumns != tablestream.WaitForNewColumns && r.NewColumns != tablestream.AllowNewColumns:
+	case r.NewColumns != "" && r.NewColumns != streamspec.WaitForNewColumns && r.NewColumns != streamspec.AllowNewColumns:
 		return fmt.Errorf(`new_columns is %q, but must be "wait" or "allow"`, r.NewColumns)
-	case r.OnError != "" && r.OnError != tablestream.StopOnError && r.OnError != tablestream.SetNullOnError:
+	case r.OnError != "" && r.OnError != streamspec.StopOnError && r.OnError != streamspec.SetNullOnError:
 		return fmt.Errorf(`on_error is %q, but must be "stop" or "set_null"`, r.OnError)
 	}
 
@@ -146,7 +147,7 @@ func (r *rule) compile(hasSecret bool) (err error) {
 			return fmt.Errorf(`the mask of column %s is %q, but must be "hash" or "null"`, column, r.Mask[column])
 		case kind == hashed && !hasSecret:
 			return fmt.Errorf("the mask of column %s needs a key for its hash: set %s",
-				column, settingname.Of(tablestream.SecretKey))
+				column, settingname.Of(streamspec.SecretKey))
 		}
 	}
 
@@ -233,7 +234,7 @@ func (s *Set) Allows(name tablestream.Name) bool {
 	if _, isQuery := s.queryKeys[name]; isQuery {
 		return true
 	}
-	return name.Table != tablestream.CutoverTable && (s.Lists == nil || s.Lists(name.String()))
+	return name.Table != streamspec.CutoverTable && (s.Lists == nil || s.Lists(name.String()))
 }
 
 // Selects reports whether the targets get a table.

@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 func tableWith(name string, columns ...string) *Table {
@@ -17,7 +18,7 @@ func tableWith(name string, columns ...string) *Table {
 // expectHidden checks which columns of a waiting record a sink hides for some later rules.
 func expectHidden(t *testing.T, d *tablestream.Definition, rules, want string) {
 	t.Helper()
-	h := tablestream.Hiding{Documents: []string{"search"}, Tables: map[string]string{"search": "a", "search.buyer": "b"}}
+	h := streamspec.Hiding{Documents: []string{"search"}, Tables: map[string]string{"search": "a", "search.buyer": "b"}}
 	if err := json.Unmarshal([]byte(rules), &h.Rules); err != nil {
 		t.Fatal(err)
 	}

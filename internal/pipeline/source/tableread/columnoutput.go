@@ -6,6 +6,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/load/columnmessage"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
@@ -131,7 +132,7 @@ func (o *ColumnOutput) Flush() error {
 	if err := o.read.hasher.addColumns(&o.batch); err != nil {
 		return err
 	}
-	return o.read.out.AddColumns(o.rows, o.batch.AppendMessage)
+	return o.read.out.AddColumns(o.rows, func(dst []byte) []byte { return columnmessage.Append(dst, &o.batch) })
 }
 
 func (o *ColumnOutput) reset() {

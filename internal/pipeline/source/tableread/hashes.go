@@ -12,6 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Polling is the part of a [RangeSpec] for a polled table, whose readers also send the hashes of its rows.
@@ -74,7 +75,7 @@ const orderBytes, hashBytes = 8, 8
 // StoredKey returns a key as the store has it, which is valid until the next call. Encoded integers do not sort like
 // their values, so it begins with the first one in a form that does. A read in the order of the key then reads the
 // store from front to back.
-func (h *Hasher) StoredKey(key *tablestream.Change) []byte {
+func (h *Hasher) StoredKey(key *streamformat.Change) []byte {
 	var order int64
 	if h.beginsWithInteger {
 		order, _ = binary.Varint(key.Row)
@@ -85,10 +86,10 @@ func (h *Hasher) StoredKey(key *tablestream.Change) []byte {
 }
 
 // DeleteOf returns the change that deletes the row with a stored key.
-func DeleteOf(stored []byte) tablestream.Change {
+func DeleteOf(stored []byte) streamformat.Change {
 	in := connectapi.NewReader(stored[orderBytes:])
 	key := in.Bytes()
-	return tablestream.Change{Op: tablestream.Delete, Row: key, Originals: stored[len(stored)-in.Len():]}
+	return streamformat.Change{Op: streamformat.Delete, Row: key, Originals: stored[len(stored)-in.Len():]}
 }
 
 // AppendEntry appends a row to the entries of [load.Hashes].
@@ -117,7 +118,7 @@ type rangeHasher struct {
 	member *Member
 
 	// These are reused.
-	key tablestream.Change
+	key streamformat.Change
 	row []byte
 }
 

@@ -6,13 +6,13 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 func TestStoredKeysSortLikeTheirIntegersAndKeepTheirOriginals(t *testing.T) {
 	var last []byte
 	for _, n := range []int64{math.MinInt64, -129, -1, 0, 63, 64, 255, 256, math.MaxInt64} {
-		key := tablestream.Change{Row: connectapi.AppendInt(nil, n), Originals: []byte("original")}
+		key := streamformat.Change{Row: connectapi.AppendInt(nil, n), Originals: []byte("original")}
 		stored := (&Hasher{beginsWithInteger: true}).StoredKey(&key)
 
 		deleted := DeleteOf(stored)

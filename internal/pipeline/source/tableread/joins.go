@@ -109,7 +109,7 @@ func (j *JoinReader) Table(ctx context.Context, t *documents.Table) (*JoinedTabl
 func (j *JoinReader) withScan(ctx context.Context, q documents.Query, use func(*JoinedTable, JoinScan) error) error {
 	t, err := j.Table(ctx, q.Table)
 	if err == nil {
-		filter, _ := new(tablescan.Request).Filter(q.Definition(), &tablescan.Match{Values: q.Values}) // a key is always known
+		filter, _ := tablescan.NewFilter(q.Definition(), &tablescan.Match{Values: q.Values}) // a key is always known
 		if err = use(t, t.Scan(Request{Filter: filter, Sources: q.Names()})); errors.Is(err, ErrLookupRefused) {
 			err = use(t, t.Scan(Request{}))
 		}

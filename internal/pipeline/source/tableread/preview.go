@@ -8,13 +8,13 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // presentPlans makes plans without a task, from the tables as they are now.
@@ -58,7 +58,7 @@ func (s *Settings) planDocuments(ctx context.Context, open OpenJoin) (*presentPl
 			err = errors.Join(plan.Missing...)
 		}
 		if err != nil {
-			problems = append(problems, connectapi.ConfigError(tablestream.DocumentsKey, err))
+			problems = append(problems, connectapi.ConfigError(streamspec.DocumentsKey, err))
 		} else {
 			p.plans = append(p.plans, plan)
 		}
@@ -95,7 +95,7 @@ func (s *Settings) CheckDocuments(ctx context.Context, open OpenJoin) error {
 	p, err := s.planDocuments(ctx, open)
 	defer p.release()
 	for _, problem := range p.problems() {
-		err = errors.Join(err, connectapi.ConfigError(tablestream.DocumentsKey, errors.New(problem)))
+		err = errors.Join(err, connectapi.ConfigError(streamspec.DocumentsKey, errors.New(problem)))
 	}
 	return err
 }
@@ -132,9 +132,9 @@ func (s *Settings) preview(ctx context.Context, open OpenJoin, count int) (resul
 		return result, err
 	}
 
-	result.Preview = tablescan.Preview{Warnings: p.problems()}
+	result.Preview = plans.Preview{Warnings: p.problems()}
 	for _, plan := range p.plans {
-		if err := p.addSample(ctx, &result.Preview, plan, min(max(count, 1), tablescan.MaxSamples)); err != nil {
+		if err := p.addSample(ctx, &result.Preview, plan, min(max(count, 1), plans.MaxSamples)); err != nil {
 			return result, fmt.Errorf("document %s: %w", plan.Spec.Name, err)
 		}
 	}
@@ -142,7 +142,7 @@ func (s *Settings) preview(ctx context.Context, open OpenJoin, count int) (resul
 }
 
 // addSample reads the first documents of a plan.
-func (p *presentPlans) addSample(ctx context.Context, preview *tablescan.Preview, plan *documents.Plan, count int) error {
+func (p *presentPlans) addSample(ctx context.Context, preview *plans.Preview, plan *documents.Plan, count int) error {
 	const maxRoots, maxBytes = 100, 1 << 20
 	scan, builder := p.reader.tables[plan.Root()].Scan(Request{}), plan.NewBuilder(&p.reader)
 	builder.LeftOut = documents.NewLeftOut(documents.LeftOutKeys{}, nil)
@@ -163,7 +163,7 @@ func (p *presentPlans) addSample(ctx context.Context, preview *tablescan.Preview
 	}
 
 	schema := plan.Definition.RowSchema()
-	sample, size := tablescan.Sample{Name: plan.Spec.Name, Documents: []json.RawMessage{}}, 0
+	sample, size := plans.Sample{Name: plan.Spec.Name, Documents: []json.RawMessage{}}, 0
 	encoder := table.NewJSONEncoder(table.TypeOf(schema), table.JSONOptions{DecimalsAsText: true})
 	err = builder.Flush(ctx, func(_, document []byte) error {
 		if document == nil || len(sample.Documents) >= count || size > maxBytes {
@@ -176,7 +176,7 @@ func (p *presentPlans) addSample(ctx context.Context, preview *tablescan.Preview
 	if keys := builder.LeftOut.Keys(); !keys.IsZero() {
 		preview.Warnings = append(preview.Warnings, joined.DescribeLeftOut(plan.Spec, keys))
 	}
-	sample.Topic = tablestream.TopicOf(p.prefix, plan.Definition.Name)
+	sample.Topic = streamformat.TopicOf(p.prefix, plan.Definition.Name)
 	preview.Samples = append(preview.Samples, sample)
 	return err
 }

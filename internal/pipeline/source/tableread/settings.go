@@ -8,6 +8,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/pipeline/tablelimit"
 	"github.com/penstockio/penstock/internal/settingname"
 )
@@ -18,8 +19,8 @@ type Settings struct {
 	Rules          *rules.Set
 	Documents      []*documents.Spec
 	SendsOriginals bool
-	LoadsOnRequest bool   // see tablestream.OnRequestKey
-	Details        string // see tablestream.DetailsKey
+	LoadsOnRequest bool   // see streamspec.OnRequestKey
+	Details        string // see streamspec.DetailsKey
 	MaxRowBytes    int
 }
 
@@ -75,8 +76,8 @@ func (s *Settings) CheckRules(captured []*rules.Table) error {
 		return err
 	}
 	if err := s.Rules.Check(captured); err != nil {
-		return connectapi.ConfigError(tablestream.RulesKey, fmt.Errorf("%s%w",
-			settingname.Label(tablestream.RulesKey), err))
+		return connectapi.ConfigError(streamspec.RulesKey, fmt.Errorf("%s%w",
+			settingname.Label(streamspec.RulesKey), err))
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Loader is the [source.Loader] for loads through topics.
@@ -61,7 +62,7 @@ type Writer struct {
 	out      *source.LoadOutput
 	table    tableread.Member
 	keys     *tableread.KeyCheck
-	row      tablestream.Change // reused
+	row      streamformat.Change // reused
 }
 
 // Begin returns the writer for a job. If the job is the first of its load, begun is what all its jobs must store.

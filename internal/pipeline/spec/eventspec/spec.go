@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/format/avroname"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 const (
@@ -121,7 +122,7 @@ func (s Spec) StateTopic() string { return s.Prefix + ".events-state." + s.Targe
 
 // KeysTopic returns the topic with the keys of a table that consumers have.
 func (s Spec) KeysTopic(table tablestream.Name) string {
-	return tablestream.TopicOf(s.Prefix+".keys."+s.Target, table)
+	return streamformat.TopicOf(s.Prefix+".keys."+s.Target, table)
 }
 
 // OwnsTopic reports whether a topic is a queue of the target, or has its states or its keys.

@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 const (
@@ -104,7 +105,7 @@ func (s Spec) Selects(patterns []string, topic string) bool {
 func (s Spec) Select(patterns, topics []string) (selected []string) {
 	var prefixes []string
 	for _, topic := range topics {
-		prefix, isState := strings.CutSuffix(topic, tablestream.StateTopicSuffix)
+		prefix, isState := strings.CutSuffix(topic, streamformat.StateTopicSuffix)
 		if isState && prefix != s.Prefix && ofPipeline.MatchString(topic) {
 			prefixes = append(prefixes, prefix+".", prefix+SignalSuffix)
 		}

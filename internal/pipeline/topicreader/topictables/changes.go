@@ -7,8 +7,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // maxMessageBytes limits the changes of one message, which have to fit into one record.
@@ -18,7 +18,7 @@ const maxMessageBytes = 14 << 20
 type converter struct {
 	values        []connectapi.Value
 	before, after rules.Row
-	changes       [2]tablestream.Change // a delete, and an insert or an update
+	changes       [2]streamformat.Change // a delete, and an insert or an update
 
 	keepsKey  bool // the column _key has values
 	keySchema *connectapi.Schema
@@ -34,7 +34,7 @@ type converter struct {
 
 // Convert returns the changes for an event that the table has learned, without their positions. They are valid until
 // the next call. It may return [ErrNeedsRecall].
-func (t *Table) Convert(e *Event) ([]tablestream.Change, error) {
+func (t *Table) Convert(e *Event) ([]streamformat.Change, error) {
 	p := t.projection
 	before, after, err := t.rowsOf(e)
 	if err != nil || before == nil && after == nil {
@@ -72,15 +72,15 @@ func (t *Table) Convert(e *Event) ([]tablestream.Change, error) {
 	changes, removed, added := t.changes[1:1], &t.changes[0], &t.changes[1]
 	removed.Row, added.Row = removed.Row[:0], added.Row[:0]
 	if gone != nil {
-		if changes, removed.Op = t.changes[:1], tablestream.Delete; p.HasKey() {
+		if changes, removed.Op = t.changes[:1], streamformat.Delete; p.HasKey() {
 			removed.Row, err = p.AppendKey(removed.Row, gone)
 		} else {
 			removed.Row, err = p.AppendRow(removed.Row, gone)
 		}
 	}
 	if isThere && err == nil {
-		if changes, added.Op = changes[:len(changes)+1], tablestream.Update; isNew || e.op == table.Read {
-			added.Op = tablestream.Insert
+		if changes, added.Op = changes[:len(changes)+1], streamformat.Update; isNew || e.op == table.Read {
+			added.Op = streamformat.Insert
 		}
 		added.Unavailable = p.AppendUnavailable(added.Unavailable[:0], after)
 		added.Row, err = p.AppendRow(added.Row, after)
@@ -88,13 +88,13 @@ func (t *Table) Convert(e *Event) ([]tablestream.Change, error) {
 
 	t.isNewRow = isThere && t.noteKey(after) && gone == nil && len(after.Unavailable) == 0
 	if size := len(removed.Row) + len(added.Row); size > maxMessageBytes {
-		t.changes = [2]tablestream.Change{}
+		t.changes = [2]streamformat.Change{}
 		return nil, fmt.Errorf("its rows have %d bytes, and the limit is %d", size, maxMessageBytes)
 	}
 	return changes, err
 }
 
-// IsNewRow reports whether the last changes of Convert are as [tablestream.Header.HasNewRows] says.
+// IsNewRow reports whether the last changes of Convert are as [streamformat.Header.HasNewRows] says.
 func (t *Table) IsNewRow() bool { return t.isNewRow }
 
 // noteKey reports whether no earlier row can have had the key of a row. Snapshots and counters give their keys in

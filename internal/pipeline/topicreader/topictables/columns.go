@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Table has the columns of one topic.
@@ -46,7 +47,7 @@ type Table struct {
 	FieldSets []string `json:"field_sets,omitempty"`
 
 	settings   *Settings
-	rule       tablestream.Rule
+	rule       streamspec.Rule
 	report     func(connectapi.Condition)
 	warnedAt   map[[2]string]time.Time // by code and column
 	projection *rules.Projection       // nil until the stream is defined

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // A table of PostgreSQL or SQL Server is named after its schema, so the tables of two databases can collide. If the first
@@ -39,7 +40,7 @@ func (s *Settings) WarnOfShortNames(tables []*Table) (problems []error) {
 func (s *Stream) Rename(t *Table, name tablestream.Name) {
 	t.Name = name
 	t.Open(t.settings, t.report)
-	if s.Definition != nil && s.Definition.Columns[0].ID == tablestream.ShardColumn {
+	if s.Definition != nil && s.Definition.Columns[0].ID == streamspec.ShardColumn {
 		s.RuleIDs[t.Topic] = "renamed" // its rows have the old name, so this counts as an edit
 	}
 }

@@ -10,8 +10,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
 
@@ -132,7 +132,7 @@ func TestRandomJSONGivesWellFormedRowsWithoutHiddenValues(t *testing.T) {
 
 			for _, c := range changesOf(&s, parser, &e, random.IntN(2) == 0) {
 				schema := s.Definition.RowSchema()
-				if rows++; c.Op == tablestream.Delete && len(s.Definition.Key) > 0 {
+				if rows++; c.Op == streamformat.Delete && len(s.Definition.Key) > 0 {
 					schema = s.Definition.KeySchema()
 				}
 				err := connectapi.NewValue(schema, c.Row).Check()
@@ -148,7 +148,7 @@ func TestRandomJSONGivesWellFormedRowsWithoutHiddenValues(t *testing.T) {
 }
 
 // changesOf returns the changes of an event, or nil if it is refused.
-func changesOf(s *Stream, parser *Parser, e *Event, canRebuild bool) []tablestream.Change {
+func changesOf(s *Stream, parser *Parser, e *Event, canRebuild bool) []streamformat.Change {
 	t, err := s.Tables[0], parser.Parse(e)
 	if err == nil {
 		_, err = t.Learn(e, func() bool { return canRebuild })

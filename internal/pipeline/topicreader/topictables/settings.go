@@ -10,6 +10,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/format/javaregexp"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
 )
 
@@ -27,12 +28,12 @@ type Settings struct {
 func NewSettings(cfg topicspec.Config) (*Settings, error) {
 	if cfg.ChecksSecret {
 		if err := rules.CheckSecret(string(cfg.Secret)); err != nil {
-			return nil, connectapi.ConfigError(tablestream.SecretKey, err)
+			return nil, connectapi.ConfigError(streamspec.SecretKey, err)
 		}
 	}
 	set, err := rules.Parse(cfg.Rules, string(cfg.Secret))
 	if err != nil {
-		return nil, connectapi.ConfigError(tablestream.RulesKey, err)
+		return nil, connectapi.ConfigError(streamspec.RulesKey, err)
 	}
 
 	excluded, err := javaregexp.CompileList(cfg.ExcludedTables)

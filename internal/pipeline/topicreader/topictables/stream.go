@@ -7,9 +7,11 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
+	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // Stream is a table of the targets, with the tables whose rows it has.
@@ -95,7 +97,7 @@ func (s *Stream) Upgrade(settings *Settings) {
 }
 
 // Report returns what the status says about the columns of the stream.
-func (s *Stream) Report(settings *Settings) (report tablestream.ColumnReport) {
+func (s *Stream) Report(settings *Settings) (report streamformat.ColumnReport) {
 	for _, t := range s.Tables {
 		report.AddWaiting(settings.rules.WaitingIn(&t.Table))
 	}
@@ -104,7 +106,7 @@ func (s *Stream) Report(settings *Settings) (report tablestream.ColumnReport) {
 
 // digestOf returns a text that changes when an edit of a rule gives its table other rows. A key that the rule lacks does
 // not count, so that the stored digests of earlier releases stay valid.
-func digestOf(r tablestream.Rule, result *rules.Result) string {
+func digestOf(r streamspec.Rule, result *rules.Result) string {
 	parts := []any{r.Where, r.Add, r.Exclude, r.Mask}
 	if len(r.Columns)+len(r.Extract) > 0 {
 		parts = append(parts, slices.Sorted(slices.Values(r.Columns)), r.Extract)
@@ -130,7 +132,7 @@ func (s *Stream) ShowWarnings(status *connectapi.Status) {
 func whyRebuild(old, d *tablestream.Definition) string {
 	switch {
 	case old == nil:
-		return tablestream.FirstLoadReason
+		return streamformat.FirstLoadReason
 	case !slices.EqualFunc(old.Key, d.Key, func(a, b int) bool { return old.Columns[a].ID == d.Columns[b].ID }):
 		return "it has another key"
 	case (old.Columns[0].ID == "_shard") != (d.Columns[0].ID == "_shard"):
@@ -154,10 +156,10 @@ func whyRebuild(old, d *tablestream.Definition) string {
 }
 
 // Plan describes the stream for the plan of a pipeline.
-func (s *Stream) Plan(settings *Settings) tablescan.PlannedTable {
-	planned := tablescan.PlannedTable{Name: s.Name, Waiting: s.Report(settings).Waiting}
-	add := func(c tablestream.Column, column tablescan.PlannedColumn) {
-		if !slices.ContainsFunc(planned.Columns, func(listed tablescan.PlannedColumn) bool { return listed.Name == c.NameInRules() }) {
+func (s *Stream) Plan(settings *Settings) plans.PlannedTable {
+	planned := plans.PlannedTable{Name: s.Name, Waiting: s.Report(settings).Waiting}
+	add := func(c tablestream.Column, column plans.PlannedColumn) {
+		if !slices.ContainsFunc(planned.Columns, func(listed plans.PlannedColumn) bool { return listed.Name == c.NameInRules() }) {
 			column.Type = table.TypeOf(c.Schema.Schema).String()
 			planned.Columns = append(planned.Columns, column)
 		}

@@ -14,7 +14,7 @@ import (
 const precisionParameter = "connect.decimal.precision"
 
 var (
-	// The parameter tells a text from a hash, see tablestream.Hiding.
+	// The parameter tells a text from a hash, see streamspec.Hiding.
 	textSchema = connectapi.NewSchema(connectapi.TypeString).Parameter("penstock.text", "true").Optional().MustBuild()
 	jsonSchema = connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.data.Json").Optional().MustBuild()
 )

@@ -9,15 +9,15 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/sql/internal/batches"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/fullschema/ddl"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // cutoverMarks returns the table that has the cutover marks of a namespace. docs/internals/formats/replica-state.md describes it.
 func (f *Finisher) cutoverMarks(namespace string) sqldb.TableName {
-	return f.SQLName(replica.Name{Namespace: namespace, Table: tablestream.CutoverTable})
+	return f.SQLName(replica.Name{Namespace: namespace, Table: streamspec.CutoverTable})
 }
 
 // FindCutoverMark implements [replica.CutoverMarker].

@@ -25,6 +25,7 @@ import (
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/fullschema"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/rowwriter"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/store"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Dialect implements [dialect.Dialect].
@@ -56,7 +57,7 @@ const concurrency = 16
 // New returns the dialect for the store of a writer.
 func New(w *rowwriter.Writer) (*Dialect, error) {
 	if w.HasFullSchema && w.DB.IsOceanBase() {
-		return nil, connectapi.ConfigErrorf(tablestream.SchemaKey, "the full schema is not supported in OceanBase. Remove the setting")
+		return nil, connectapi.ConfigErrorf(streamspec.SchemaKey, "the full schema is not supported in OceanBase. Remove the setting")
 	}
 	w.SizePool(concurrency)
 

@@ -9,13 +9,13 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/sql/internal/batches"
 	"github.com/penstockio/penstock/connectors/sql/internal/catalog"
 	"github.com/penstockio/penstock/connectors/sql/internal/lockstep"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqldb"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/dialect"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Config has the settings of the connector that concern replicas.
@@ -69,10 +69,10 @@ func Open(cfg Config) (*Store, error) {
 		IsCopy:            cfg.Replica.Copy != "",
 		Existing:          cfg.Existing,
 		HasServers:        len(cfg.Replica.Servers) > 0,
-		HasFullSchema:     cfg.Schema == tablestream.FullSchema,
+		HasFullSchema:     cfg.Schema == streamspec.FullSchema,
 		Attaches:          cfg.Attaches,
 		MaxIdle:           maxIdle,
-		KeepsTransactions: cfg.Consistency == tablestream.Transactional,
+		KeepsTransactions: cfg.Consistency == streamspec.Transactional,
 		AllowsReplaced:    cfg.Replica.AllowsReplaced,
 	}, nil
 }

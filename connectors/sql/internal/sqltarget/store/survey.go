@@ -7,8 +7,8 @@ import (
 	"strconv"
 
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqldb"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Survey describes some tables of a namespace, by their names.
@@ -42,7 +42,7 @@ func (s *Store) SurveyNamespace(ctx context.Context, namespace string, tables []
 // surveyTogether fills in a survey, and returns the tables that need a closer look.
 func (s *Store) surveyTogether(ctx context.Context, namespace string, tables []string, survey Survey) (unclear []string, _ error) {
 	const states = OwnPrefix + "tables"
-	present, err := s.Dialect.FindTables(ctx, namespace, append(slices.Clip(tables), states, tablestream.CutoverTable))
+	present, err := s.Dialect.FindTables(ctx, namespace, append(slices.Clip(tables), states, streamspec.CutoverTable))
 	if errors.Is(err, errors.ErrUnsupported) {
 		return tables, nil
 	} else if err != nil {
@@ -71,7 +71,7 @@ func (s *Store) surveyTogether(ctx context.Context, namespace string, tables []s
 		found.State.Data = []byte(row[2])
 		survey.Tables[row[0]] = found
 	}
-	marks, marksErr := read("name", tablestream.CutoverTable)
+	marks, marksErr := read("name", streamspec.CutoverTable)
 	for _, row := range marks {
 		survey.MayHaveMark[row[0]] = true
 	}
