@@ -206,29 +206,6 @@ type TaskContext interface {
 	ReportActivity(text string)
 }
 
-// WarningPrefix begins an activity that an operator must see although the task goes on, such as a loss of data in the other
-// system. The rest of the text becomes the warning in the task's status, and should say what to do.
-//
-// Deprecated: Use [Status.Set] with [SeverityWarning].
-const WarningPrefix = "warning: "
-
-// LastingPrefix begins a line of a warning that says that data is missing or wrong. The worker keeps such a line in the
-// connector's status, also after restarts, until a user acknowledges it. A warning may have several lines.
-//
-// Deprecated: Use [Status.Set] with [SeverityDataLoss].
-const LastingPrefix = "lasting: "
-
-// MendedPrefix begins a line of a warning that is not shown. It says that the cause of some lasting warnings is gone: the
-// worker deletes those of the connector that begin with the rest of the line. The line should stay for some seconds.
-//
-// Deprecated: Use [Status.Resolve].
-const MendedPrefix = "mended: "
-
-// ActivitySeparator may end a warning that begins with [WarningPrefix]. The text after it is shown as the task's activity.
-//
-// Deprecated: Use [Status.SetActivity].
-const ActivitySeparator = "\nactivity: "
-
 // SourceContext is what the worker offers to a source task.
 type SourceContext interface {
 	TaskContext

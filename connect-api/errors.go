@@ -86,6 +86,31 @@ func NotConnectedError(err error) error {
 	return &Error{Kind: NotConnected, Err: err}
 }
 
+// WithRemedy returns an error that tells the worker which action ends it: [ActionRebuild] or [ActionRebuildFromSnapshot]. If the
+// error fails a task, the status and the console offer that action, provided that the connector is capable of it. The error keeps
+// its message and its kind. WithRemedy returns err itself if that is nil, or if the action is empty.
+func WithRemedy(err error, action Action) error {
+	if err == nil || action == "" {
+		return err
+	}
+	return &remedyError{err, action}
+}
+
+// RemedyOf returns the action that [WithRemedy] has added to an error or to one that it wraps, or "".
+func RemedyOf(err error) Action {
+	if e, hasRemedy := errors.AsType[*remedyError](err); hasRemedy {
+		return e.action
+	}
+	return ""
+}
+
+type remedyError struct {
+	error
+	action Action
+}
+
+func (e *remedyError) Unwrap() error { return e.error }
+
 // AsError returns any error as an *Error with its kind, and nil for nil. An error that wraps an *Error has
 // its kind, a [ValueError] is of kind Data, io.EOF of kind EndOfInput, and all others of kind System.
 //

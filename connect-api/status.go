@@ -193,35 +193,15 @@ func (s *Status) report() {
 	s.task.ReportActivity(report.Text())
 }
 
-// Text returns the report as one activity with [WarningPrefix] and its relatives, for workers that know no conditions.
+// Text returns the report for people to read: a line for each condition, which begins with its severity, and then the activity.
+// A [TaskContext] that is no [StatusReporter], such as that of a test, gets this text as the activity.
 func (r StatusReport) Text() string {
-	var warnings, notes []string
-	for _, resolved := range r.Resolved {
-		if resolved.MessagePrefix != "" {
-			warnings = append(warnings, MendedPrefix+resolved.MessagePrefix)
-		}
+	var lines []string
+	for _, c := range r.Conditions {
+		lines = append(lines, c.Severity.String()+": "+strings.ReplaceAll(c.Message, "\n", " "))
 	}
 	if r.Activity != "" {
-		notes = append(notes, r.Activity)
+		lines = append(lines, r.Activity)
 	}
-
-	for _, c := range r.Conditions {
-		switch line := strings.ReplaceAll(c.Message, "\n", " "); c.Severity {
-		case SeverityInfo:
-			notes = append(notes, line)
-		case SeverityDataLoss:
-			warnings = append(warnings, LastingPrefix+line)
-		default:
-			warnings = append(warnings, line)
-		}
-	}
-
-	activity := strings.Join(notes, "; ")
-	switch {
-	case len(warnings) == 0:
-		return activity
-	case activity == "":
-		return WarningPrefix + strings.Join(warnings, "\n")
-	}
-	return WarningPrefix + strings.Join(warnings, "\n") + ActivitySeparator + activity
+	return strings.Join(lines, "\n")
 }

@@ -92,7 +92,7 @@ func TestAFullStatusDropsItsMildestCondition(t *testing.T) {
 	}
 }
 
-func TestAWorkerWithoutConditionsGetsThemAsText(t *testing.T) {
+func TestAContextWithoutConditionsGetsThemAsText(t *testing.T) {
 	task := &textContext{}
 	status := NewStatus(task)
 
@@ -100,9 +100,8 @@ func TestAWorkerWithoutConditionsGetsThemAsText(t *testing.T) {
 	status.Set(Condition{Code: "skipped", Severity: SeverityInfo, Message: "deletes are skipped"})
 	status.Set(Condition{Code: "slow", Severity: SeverityWarning, Message: "two\nlines"})
 	status.Set(Condition{Code: "lost", Severity: SeverityDataLoss, Message: "rows are lost"})
-	status.Resolve(Resolution{MessagePrefix: "index a"})
 
-	want := []string{"warning: mended: index a", "two lines", "lasting: rows are lost", "activity: streaming; deletes are skipped"}
+	want := []string{"info: deletes are skipped", "warning: two lines", "data-loss: rows are lost", "streaming"}
 	if got := strings.Split(task.activity, "\n"); !slices.Equal(got, want) {
 		t.Errorf("the activity is %q, want %q", got, want)
 	}

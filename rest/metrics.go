@@ -51,7 +51,7 @@ func (s *Server) beanOf(connector string) jmxnames.Bean {
 	if worker, isCapable := s.worker.(capableWorker); isCapable {
 		return jmxnames.BeanOf(worker.Capabilities(info.Config), info.Config)
 	}
-	return jmxnames.BeanOf(plugins.CapabilitiesOf(nil, info.Config), info.Config)
+	return jmxnames.BeanOf(plugins.CapabilitiesOf(nil), info.Config)
 }
 
 // BuildInfo returns the metric that names the version of this program.

@@ -18,9 +18,6 @@ import (
 // records again by itself, so whoever hides a column has to learn that the old records still have it. And a connector
 // must not be frozen while its database is away.
 
-// ChangeWarningPrefix begins the warnings about what a change leaves behind.
-const ChangeWarningPrefix = "the change of "
-
 // Change is the replacement of a connector's configuration. References in it are not resolved.
 type Change struct {
 	Before, After map[string]string
@@ -35,7 +32,7 @@ func (val *validator) AddChange(v *Validation, change Change) {
 		return
 	}
 
-	can := plugins.CapabilitiesOf(v.Class, change.After)
+	can := plugins.CapabilitiesOf(v.Class)
 	changed := change.keysByEffect(v.Class)
 	if can.AppendsOnly.Holds(change.Before) && can.AppendsOnly.Holds(change.After) { // keys are only data there
 		changed[connectapi.AffectsValues] = append(changed[connectapi.AffectsValues], changed[connectapi.AffectsKeys]...)
@@ -64,7 +61,7 @@ func (val *validator) AddChange(v *Validation, change Change) {
 		if v.Class.Sink {
 			existing = "Tables that exist stay as they are: change them with their own tools, or rebuild them"
 		}
-		v.addWarning(keys[0], ChangeWarningPrefix+v.names.List(keys)+" only applies to what is created later. "+existing)
+		v.addWarning(keys[0], "the change of "+v.names.List(keys)+" only applies to what is created later. "+existing)
 	}
 
 	for _, invalidation := range can.Invalidations {
@@ -88,7 +85,7 @@ func (val *validator) AddChange(v *Validation, change Change) {
 		if strings.HasPrefix(key, "transforms.") { // an alias is no key
 			key = "transforms"
 		}
-		text := ChangeWarningPrefix + v.names.List(keys) + " only applies to new records. " + explain(effect, can)
+		text := "the change of " + v.names.List(keys) + " only applies to new records. " + explain(effect, can)
 		v.addWarning(key, text)
 
 		if code, leavesWrongData := dataLossCodes[effect]; leavesWrongData && len(change.Topics) > 0 {

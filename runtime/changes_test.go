@@ -122,25 +122,25 @@ func TestAChangeOfKeysOnlyLastsInASinkThatMayGoByThem(t *testing.T) {
 	const sink = "name=out connector.class=file-sink topics=t file=/dev/null "
 	after := configOf(sink + "transforms=k transforms.k.type=ValueToKey transforms.k.fields=id")
 
-	for name, lasts := range map[string]bool{"lake": false, "other": true} {
+	for appends, lasts := range map[connectapi.Rule]bool{connectapi.Always: false, "": true} {
 		v, err := r.Validate(t.Context(), after)
 		if err != nil {
 			t.Fatal(err)
 		}
 		v.Class = new(*v.Class)
-		v.Class.Name, v.Class.Capabilities = name, nil
+		v.Class.Capabilities = &connectapi.Capabilities{AppendsOnly: appends}
 
 		r.AddChange(v, Change{Before: configOf(sink), After: after, Topics: []string{"t"}})
 
 		if strings.Contains(strings.Join(v.Lasting, "\n"), "under their old keys") != lasts {
-			t.Errorf("%s: the lasting warnings are %q", name, v.Lasting)
+			t.Errorf("with AppendsOnly %q, the lasting warnings are %q", appends, v.Lasting)
 		}
 	}
 }
 
 // invalidates reports whether a change of a source with Debezium's settings gets a warning at a setting.
 func invalidates(c Change, setting string) bool {
-	return slices.ContainsFunc(plugins.CapabilitiesOf(nil, c.After).Invalidations, func(i connectapi.Invalidation) bool {
+	return slices.ContainsFunc(plugins.CapabilitiesOf(nil).Invalidations, func(i connectapi.Invalidation) bool {
 		return i.Setting == setting && i.Applies(c.Before, c.After, len(c.Topics) > 0)
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/conditionid"
 	"github.com/penstockio/penstock/runtime/policy"
 )
 
@@ -23,8 +23,8 @@ type conditionKeeper struct {
 	store   func(connectapi.Condition)
 	resolve func(connectapi.Resolution)
 
-	stored   map[legacy.Identity]connectapi.Condition // those of the last report, as they were stored
-	resolved map[connectapi.Resolution]bool           // of the last report
+	stored   map[conditionid.ID]connectapi.Condition // those of the last report, as they were stored
+	resolved map[connectapi.Resolution]bool          // of the last report
 }
 
 // keep passes on what is new in a status. A condition whose count has changed is only stored again with withUpdates. Another
@@ -38,9 +38,9 @@ func (k *conditionKeeper) keep(status connectapi.StatusReport, withUpdates bool)
 		resolved[r] = true
 	}
 
-	stored := map[legacy.Identity]connectapi.Condition{}
+	stored := map[conditionid.ID]connectapi.Condition{}
 	for _, c := range status.Conditions {
-		id := legacy.IdentityOf(c)
+		id := conditionid.Of(c)
 		if _, isRepeated := stored[id]; isRepeated || c.Severity != connectapi.SeverityDataLoss {
 			continue
 		}

@@ -31,14 +31,14 @@ func (v *Validation) AddConflicts(cfg map[string]string, others map[string]map[s
 // capabilitiesOf returns the capabilities of another connector.
 func (v *Validation) capabilitiesOf(cfg map[string]string) *connectapi.Capabilities {
 	if v.plugins == nil { // the validation was not made by Validate
-		return plugins.CapabilitiesOf(nil, cfg)
+		return plugins.CapabilitiesOf(nil)
 	}
 	return v.plugins.Capabilities(cfg)
 }
 
 // warnOfSharedResources warns of each resource that another connector has too.
 func (v *Validation) warnOfSharedResources(cfg map[string]string, others map[string]map[string]string) {
-	unshared := slices.Clone(plugins.CapabilitiesOf(v.Class, cfg).Resources)
+	unshared := slices.Clone(plugins.CapabilitiesOf(v.Class).Resources)
 
 	for _, name := range slices.Sorted(maps.Keys(others)) {
 		if len(unshared) == 0 {
@@ -128,7 +128,7 @@ func (v *Validation) warnOfHistoryTopics(cfg map[string]string, others map[strin
 // OwnTopics returns the topics that a connector keeps for itself: those that its plugin declares, and those of its offsets
 // and its dead letters. They are not among its active topics. class may be nil. References are not resolved.
 func OwnTopics(cfg map[string]string, class *plugins.ConnectorClass) (topics []string) {
-	for _, topic := range plugins.CapabilitiesOf(class, cfg).OwnTopics {
+	for _, topic := range plugins.CapabilitiesOf(class).OwnTopics {
 		topics = append(topics, topic.Of(cfg))
 	}
 	topics = append(topics, strings.TrimSpace(cfg[offsetTopicKey]), deadletter.TopicOf(cfg))

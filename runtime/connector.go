@@ -148,7 +148,7 @@ func (r *Runner) handleTaskConfigs(config map[string]string, tasks []map[string]
 		delay := c.retry.plan(0)
 		r.log.Error("the connector could not make its tasks, trying again", "error", err, "in", delay)
 		trace := fmt.Sprintf("making the connector's tasks: %v\nIt is tried again in %v.", err, delay)
-		r.statuses.setFailed(ConnectorUnit, trace, c.retry)
+		r.statuses.setFailed(ConnectorUnit, trace, "", c.retry)
 		return
 	}
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/runtime/providers"
 )
@@ -34,7 +35,7 @@ var frameworkPrefixes = []string{
 func (e *environment) resolveFrameworkKeys(cfg map[string]string, more ...string) (*providers.Resolved, error) {
 	needed := maps.Clone(cfg)
 	maps.DeleteFunc(needed, func(key, _ string) bool {
-		isIdentity := key == "name" || key == OwnerKey || key == ReloadOfKey
+		isIdentity := key == "name" || key == OwnerKey || key == connectapi.RebuildOfKey
 		return !isIdentity && !slices.Contains(more, key) &&
 			!slices.ContainsFunc(frameworkPrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 	})

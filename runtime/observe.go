@@ -8,7 +8,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/conditionid"
 	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
@@ -265,11 +265,11 @@ func (o *observer) reportNewConditions(now time.Time) {
 	if o.reportedActivity.conditions != nil {
 		shown = *o.reportedActivity.conditions
 	}
-	isShown := map[legacy.Identity]bool{}
+	isShown := map[conditionid.ID]bool{}
 	for _, c := range shown {
-		isShown[legacy.IdentityOf(c)] = true
+		isShown[conditionid.Of(c)] = true
 	}
-	isNew := func(c connectapi.Condition) bool { return !isShown[legacy.IdentityOf(c)] }
+	isNew := func(c connectapi.Condition) bool { return !isShown[conditionid.Of(c)] }
 
 	status := o.task.Report().Status
 	current := fitting(o.complete(status).Conditions)

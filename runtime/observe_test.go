@@ -12,7 +12,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/internal/plugin/host"
 	"github.com/penstockio/penstock/runtime/waiting"
 )
@@ -136,7 +135,7 @@ func observeActivities(activities ...string) (reported []string) {
 	}
 
 	for second, text := range activities {
-		o.reportActivity(legacy.ParseActivity(text), time.Unix(int64(second), 0))
+		o.reportActivity(connectapi.StatusReport{Activity: text}, time.Unix(int64(second), 0))
 	}
 	return reported
 }
@@ -157,12 +156,21 @@ func TestLongActivityIsCutAndShowsNoSecret(t *testing.T) {
 	}
 }
 
+// reportOf returns a report that has a condition with a code of its own for each message.
+func reportOf(severity connectapi.Severity, messages ...string) (report connectapi.StatusReport) {
+	for _, message := range messages {
+		code, _, _ := strings.Cut(message, " ")
+		report.Conditions = append(report.Conditions, connectapi.Condition{Code: code, Severity: severity, Message: message})
+	}
+	return report
+}
+
 func TestWarningOfAPluginIsReportedApartFromItsActivity(t *testing.T) {
 	var got activity
 	hide := strings.NewReplacer("5ecret", "x").Replace
 	o := &observer{onActivity: func(a activity) { got = a }, hideSecrets: hide, hideLongSecrets: hide}
 
-	o.reportActivity(legacy.ParseActivity("warning: index 5ecret was deleted"), time.Now())
+	o.reportActivity(reportOf(connectapi.SeverityWarning, "index 5ecret was deleted"), time.Now())
 
 	if got.text != "" || got.warning != "index x was deleted" {
 		t.Errorf("reported %+v", got)
@@ -174,7 +182,10 @@ func TestPluginReportsAWarningAndAnActivityTogether(t *testing.T) {
 	hide := strings.NewReplacer().Replace
 	o := &observer{onActivity: func(a activity) { got = a }, hideSecrets: hide, hideLongSecrets: hide}
 
-	o.reportActivity(legacy.ParseActivity("warning: two\nlines\nactivity: streaming"), time.Now())
+	report := reportOf(connectapi.SeverityWarning, "two", "lines")
+	report.Activity = "streaming"
+
+	o.reportActivity(report, time.Now())
 
 	if got.text != "streaming" || got.warning != "two\nlines" {
 		t.Errorf("reported %+v", got)
@@ -225,8 +236,8 @@ func TestLastingWarningsOfADrainingTaskAreKept(t *testing.T) {
 	drain()
 	stop := o.start(ctx)
 
-	task.lasting <- legacy.ParseActivity("warning: lasting: one")
-	task.lasting <- legacy.ParseActivity("warning: lasting: two")
+	task.lasting <- reportOf(connectapi.SeverityDataLoss, "one")
+	task.lasting <- reportOf(connectapi.SeverityDataLoss, "two")
 	stop()
 
 	if diff := cmp.Diff([]string{"one", "two"}, kept); diff != "" {

@@ -125,10 +125,10 @@ func (r *Runner) handleProcessFailure(err error) {
 	desired := r.desiredState()
 	trace := fmt.Sprintf("%v\nThe plugin is restarted in %v.", r.logFilter.Hide(err.Error()), delay)
 	if desired.RunConnector {
-		r.statuses.setFailed(ConnectorUnit, trace, p.retry)
+		r.statuses.setFailed(ConnectorUnit, trace, "", p.retry)
 	}
 	for id := range desired.Tasks {
-		r.statuses.setFailed(id, trace, p.retry)
+		r.statuses.setFailed(id, trace, "", p.retry)
 	}
 }
 

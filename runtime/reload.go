@@ -17,30 +17,23 @@ import (
 	"github.com/penstockio/penstock/runtime/plugins"
 )
 
-// The keys of a loader, which is the copy of a sink that does a reload. [connectapi.RebuildIDKey] explains them.
-const (
-	ReloadIDKey           = connectapi.RebuildIDKey
-	ReloadForceKey        = connectapi.RebuildForceKey
-	ReloadSkipKey         = connectapi.RebuildSkipKey
-	ReloadOfKey           = connectapi.RebuildOfKey
-	ReloadSourceKey       = connectapi.RebuildSourceKey
-	ReloadLacksDeletesKey = connectapi.RebuildLacksDeletesKey
-
-	ReloadFinishingKey = "reload.finishing.from" // during the swap: the target state that the sink had before
-)
+// ReloadFinishingKey is set in a loader, which is the copy of a sink that does a reload, during the swap. It has the target state
+// that the sink had before. [connectapi.RebuildIDKey] explains the other keys of a loader.
+const ReloadFinishingKey = "reload.finishing.from"
 
 // IsWorkersReloadKey reports whether a key of a loader is one that the worker sets and reads.
 func IsWorkersReloadKey(key string) bool {
-	return key == ReloadOfKey || key == ReloadSourceKey || key == ReloadFinishingKey || key == ReloadLacksDeletesKey
+	return key == connectapi.RebuildOfKey || key == connectapi.RebuildSourceKey ||
+		key == connectapi.RebuildLacksDeletesKey || key == ReloadFinishingKey
 }
 
 // CanReload reports whether a connector is a sink that can be reloaded with its configuration.
 func (b *rebuilder) CanReload(ctx context.Context, cfg map[string]string) bool {
 	class, err := b.plugins.Find(ctx, plugins.SelectorOf(cfg))
-	return err == nil && class.Sink && plugins.CapabilitiesOf(class, cfg).CanRebuild.Holds(cfg)
+	return err == nil && class.Sink && plugins.CapabilitiesOf(class).CanRebuild.Holds(cfg)
 }
 
-// LoaderConfig returns the configuration of a loader for a sink. The caller adds the topics and the keys above.
+// LoaderConfig returns the configuration of a loader for a sink. The caller adds the topics and the keys of a loader.
 func (b *rebuilder) LoaderConfig(ctx context.Context, loader string, sink map[string]string) (map[string]string, error) {
 	class, err := b.plugins.Find(ctx, plugins.SelectorOf(sink))
 	if err != nil {
@@ -74,7 +67,7 @@ func (b *rebuilder) LoaderConfig(ctx context.Context, loader string, sink map[st
 
 // refuseReload returns the error for a connector that can't be reloaded.
 func refuseReload(class *plugins.ConnectorClass, cfg map[string]string) error {
-	can := plugins.CapabilitiesOf(class, cfg)
+	can := plugins.CapabilitiesOf(class)
 	refusal := fmt.Sprintf("connectors of the class %s can't be reloaded", class.Name)
 	if keys := can.CanRebuild.Settings(); len(keys) > 0 {
 		refusal += " with these settings (" + strings.Join(keys, ", ") + ")"
@@ -90,11 +83,11 @@ func refuseReload(class *plugins.ConnectorClass, cfg map[string]string) error {
 // restarts, so the reload can't end.
 func SetLoaderSkipping(cfg map[string]string, maySkip bool) {
 	if maySkip {
-		cfg[ReloadSkipKey] = "true"
+		cfg[connectapi.RebuildSkipKey] = "true"
 		return
 	}
 
-	delete(cfg, ReloadSkipKey)
+	delete(cfg, connectapi.RebuildSkipKey)
 	cfg["errors.tolerance"] = "none"
 }
 

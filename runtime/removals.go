@@ -17,7 +17,7 @@ const StampKey = removal.StampKey
 // nil for a new connector.
 func Stamp(config, stored map[string]string, class *plugins.ConnectorClass) {
 	delete(config, StampKey)
-	isNew := stored == nil && hasRemovals(class, config) && plugins.CapabilitiesOf(class, config).Removals != nil
+	isNew := stored == nil && hasRemovals(class, config) && plugins.CapabilitiesOf(class).Removals != nil
 	if isNew || stored[StampKey] != "" {
 		config[StampKey] = "true"
 	}
@@ -34,12 +34,12 @@ func removalPolicy(class *plugins.ConnectorClass, cfg map[string]string, shape c
 	if !hasRemovals(class, cfg) {
 		return nil
 	}
-	return removal.PolicyOf(plugins.CapabilitiesOf(class, cfg), cfg, shape)
+	return removal.PolicyOf(plugins.CapabilitiesOf(class), cfg, shape)
 }
 
 // warnOfRemovals says what a sink will do at a delete or a truncation.
 func (v *Validation) warnOfRemovals(ctx context.Context, cfg map[string]string) {
-	if plugins.CapabilitiesOf(v.Class, cfg).Removals == nil || len(v.Errors()) > 0 {
+	if plugins.CapabilitiesOf(v.Class).Removals == nil || len(v.Errors()) > 0 {
 		return
 	}
 	policy := removalPolicy(v.Class, cfg, transform.ShapeOf(ctx, cfg))

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/runtime/deadletter"
@@ -70,7 +71,7 @@ func (e *environment) restrictionsOf(class *plugins.ConnectorClass, cfg map[stri
 
 	// A tenant can choose any prefix. The hashes have the keys of rows, so they go with the topics of those rows.
 	limits := plugins.Restrictions{Hosts: e.cfg.TenantHosts, Sandbox: e.cfg.Sandbox}
-	prefix := plugins.CapabilitiesOf(class, cfg).TopicPrefix(cfg)
+	prefix := plugins.CapabilitiesOf(class).TopicPrefix(cfg)
 	if e.rightsOf(cfg["name"], cfg).has(right{access.Write, access.Topic, prefix + "."}) {
 		limits.HashPrefix = prefix
 	}
@@ -102,7 +103,7 @@ type connectorRights struct {
 
 func (e *environment) rightsOf(connector string, cfg map[string]string) *connectorRights {
 	subject := connector
-	if sink := cfg[ReloadOfKey]; sink != "" { // only a super user can set that
+	if sink := cfg[connectapi.RebuildOfKey]; sink != "" { // only a super user can set that
 		subject = sink
 	}
 	return &connectorRights{

@@ -28,16 +28,6 @@ type Callbacks struct {
 	// may be nil. It is called on a goroutine of the task, and must not block.
 	Tables func(TableReport)
 
-	// LastingWarning is called with the message of such a condition if StoreCondition is nil.
-	//
-	// Deprecated: Use StoreCondition.
-	LastingWarning func(connector string, task int, warning string)
-
-	// MendedWarnings is called with the MessagePrefix of a resolution if ResolveConditions is nil.
-	//
-	// Deprecated: Use ResolveConditions.
-	MendedWarnings func(connector, beginning string)
-
 	// TaskConfigs is called with the task configurations that the connector has made from its configuration.
 	TaskConfigs func(connector string, from map[string]string, tasks []map[string]string)
 }
@@ -45,16 +35,12 @@ type Callbacks struct {
 func (c Callbacks) store(connector string, task int, condition connectapi.Condition) {
 	if c.StoreCondition != nil {
 		c.StoreCondition(connector, task, condition)
-	} else if c.LastingWarning != nil {
-		c.LastingWarning(connector, task, condition.Message)
 	}
 }
 
 func (c Callbacks) resolve(connector string, resolution connectapi.Resolution) {
 	if c.ResolveConditions != nil {
 		c.ResolveConditions(connector, resolution)
-	} else if c.MendedWarnings != nil && resolution.MessagePrefix != "" {
-		c.MendedWarnings(connector, resolution.MessagePrefix)
 	}
 }
 

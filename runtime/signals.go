@@ -25,7 +25,7 @@ func (o *sourceOperator) WriteSignal(ctx context.Context, cfg map[string]string,
 	if err != nil {
 		return err
 	}
-	can := plugins.CapabilitiesOf(class, cfg)
+	can := plugins.CapabilitiesOf(class)
 	if !can.TakesSignals() {
 		return fmt.Errorf("%w: its class %s reads no signal topic; to read its data again, stop it, "+
 			"delete its offsets, and resume it", ErrTakesNoSignals, class.Name)

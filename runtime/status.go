@@ -42,6 +42,9 @@ type Status struct {
 	Attempts    int    // how often it was, or will be, started again by itself since it last worked
 	NextRestart int64  // when it is started again by itself, in Unix ms; 0: never
 
+	// Remedy is what ends the failure of a task, if its error names that.
+	Remedy connectapi.Action
+
 	// FailedRecord is the id of the record at which a sink task has failed, if it has.
 	FailedRecord string
 
@@ -93,9 +96,9 @@ func (s *statusReporter) setOutdated(task int) {
 	}
 }
 
-// setFailed reports why a unit failed, and when it is started again.
-func (s *statusReporter) setFailed(unit int, trace string, retry retrySchedule) {
-	status := Status{Task: unit, State: Failed, Trace: trace, Attempts: retry.attempts}
+// setFailed reports why a unit failed, and when it is started again. The remedy may be empty.
+func (s *statusReporter) setFailed(unit int, trace string, remedy connectapi.Action, retry retrySchedule) {
+	status := Status{Task: unit, State: Failed, Trace: trace, Remedy: remedy, Attempts: retry.attempts}
 	if !retry.next.IsZero() {
 		status.NextRestart = retry.next.UnixMilli()
 	}
@@ -103,8 +106,8 @@ func (s *statusReporter) setFailed(unit int, trace string, retry retrySchedule) 
 }
 
 // setFailedAtRecord reports that a sink task has failed at a record. Such a task is not started again by itself.
-func (s *statusReporter) setFailedAtRecord(task int, trace string, record policy.RecordID) {
-	s.report(Status{Task: task, State: Failed, Trace: trace, FailedRecord: record.String()})
+func (s *statusReporter) setFailedAtRecord(task int, trace string, remedy connectapi.Action, record policy.RecordID) {
+	s.report(Status{Task: task, State: Failed, Trace: trace, Remedy: remedy, FailedRecord: record.String()})
 }
 
 // setConfigWarnings reports the warnings about the configuration, with this and all later states of the connector.

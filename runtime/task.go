@@ -363,12 +363,12 @@ func (r *Runner) reportTaskFailure(t *task, err error) {
 	trace := fmt.Sprintf("%v\nconnector %s, task %d\n%s", err, r.name, t.id, next)
 
 	if failed, ok := errors.AsType[*policy.RecordError](err); ok {
-		if isLoader := t.spec.Connector[ReloadOfKey] != ""; !isLoader { // a reload has advice of its own
+		if isLoader := t.spec.Connector[connectapi.RebuildOfKey] != ""; !isLoader { // a reload has advice of its own
 			trace += "\nIf only this record is bad, go on without it: penstock connector skip " + r.name
 		}
-		r.statuses.setFailedAtRecord(t.id, trace, failed.Record)
+		r.statuses.setFailedAtRecord(t.id, trace, connectapi.RemedyOf(err), failed.Record)
 	} else {
-		r.statuses.setFailed(t.id, trace, r.taskRetries[t.id])
+		r.statuses.setFailed(t.id, trace, connectapi.RemedyOf(err), r.taskRetries[t.id])
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/plugintest"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/access/accesstest"
@@ -219,7 +220,7 @@ func TestConfiguringNeedsRightsOnThePluginAndTheSecrets(t *testing.T) {
 	if err := w.put(w.shop, "c", "file-sink", "topics", "bank", runtime.OwnerKey, "user=bank"); errs.KindOf(err) != errs.Invalid {
 		t.Errorf("setting the owner: %v", err)
 	}
-	if err := w.put(w.shop, "c", "file-sink", "topics", "bank", runtime.ReloadOfKey, "bank"); !errors.Is(err, access.ErrDenied) {
+	if err := w.put(w.shop, "c", "file-sink", "topics", "bank", connectapi.RebuildOfKey, "bank"); !errors.Is(err, access.ErrDenied) {
 		t.Errorf("posing as the loader of another sink: %v", err)
 	}
 }

@@ -147,28 +147,25 @@ func (s *Status) report(activity, position string, metrics map[string]float64) {
 	s.waitsFor, s.reportedAt = "", time.Now()
 	s.host.Report("", metrics)
 
-	outcomes, sentences := s.signalOutcomes()
-	s.activity = activity + sentences + "; at " + position
-	s.SetSignals(outcomes)
+	for _, f := range s.failedSignals {
+		activity += fmt.Sprintf("; signal %.50s has failed: %s", f.id, f.reason)
+	}
+	s.activity = activity + "; at " + position
+	s.SetSignals(s.signalOutcomes())
 	s.SetActivity(s.activity)
 }
 
-// signalOutcomes returns what has become of the last signals, as a value and as a part of the activity. Released workers and
-// clients look for exactly these sentences. The caller holds mu.
-func (s *Status) signalOutcomes() (_ *connectapi.SignalOutcomes, sentences string) {
+// signalOutcomes returns what has become of the last signals, or nil if there were none. The caller holds mu.
+func (s *Status) signalOutcomes() *connectapi.SignalOutcomes {
 	if len(s.acceptedSignals)+len(s.failedSignals) == 0 {
-		return nil, ""
+		return nil
 	}
 
 	outcomes := &connectapi.SignalOutcomes{Accepted: slices.Clone(s.acceptedSignals), Failed: map[string]string{}}
-	for _, id := range s.acceptedSignals {
-		sentences += fmt.Sprintf("; signal %.50s was accepted", id)
-	}
 	for _, f := range s.failedSignals {
-		sentences += fmt.Sprintf("; signal %.50s has failed: %s", f.id, f.reason)
 		outcomes.Failed[f.id] = cmp.Or(outcomes.Failed[f.id], f.reason)
 	}
-	return outcomes, sentences
+	return outcomes
 }
 
 // Count adds one to a metric, and logs a warning as Warn does. It reports whether it has logged. So for a problem that

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
 )
 
 // reportedStatus is a task that keeps its last report.
@@ -17,7 +16,7 @@ type reportedStatus struct {
 
 func (r *reportedStatus) ReportStatus(report connectapi.StatusReport) { r.last = report }
 
-func TestOutcomesOfSignalsAreReportedAsValuesAndAsTheReleasedSentences(t *testing.T) {
+func TestOutcomesOfSignalsAreReportedAndFailuresAreShownInTheActivity(t *testing.T) {
 	task := &reportedStatus{}
 	status := newStatus(task, nil)
 
@@ -27,16 +26,12 @@ func TestOutcomesOfSignalsAreReportedAsValuesAndAsTheReleasedSentences(t *testin
 	status.signalFailed("b", errors.New("no table"))
 	status.report("streaming", "log.1:4", map[string]float64{})
 
-	const sentences = "streaming; signal a was accepted; signal b was accepted; signal b has failed: no key; " +
-		"signal b has failed: no table; at log.1:4"
+	const activity = "streaming; signal b has failed: no key; signal b has failed: no table; at log.1:4"
 	want := &connectapi.SignalOutcomes{Accepted: []string{"a", "b"}, Failed: map[string]string{"b": "no key"}}
-	if task.last.Activity != sentences {
+	if task.last.Activity != activity {
 		t.Errorf("the activity is %q", task.last.Activity)
 	}
 	if !reflect.DeepEqual(task.last.Signals, want) {
 		t.Errorf("the typed outcomes are %+v", task.last.Signals)
-	}
-	if parsed := legacy.SignalsOf(nil, sentences); !reflect.DeepEqual(parsed, want) {
-		t.Errorf("the sentences stand for %+v", parsed)
 	}
 }

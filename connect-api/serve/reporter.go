@@ -8,7 +8,6 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/internal/plugin/connectpb"
 	"github.com/penstockio/penstock/internal/plugin/wire"
 )
@@ -84,8 +83,7 @@ func (r *reporter) reportStatus(status connectapi.StatusReport) {
 		return
 	}
 
-	isUrgent := wire.ChangesStored(r.status, status) ||
-		wire.ChangesStored(legacy.ParseActivity(r.status.Activity), legacy.ParseActivity(status.Activity))
+	isUrgent := wire.ChangesStored(r.status, status)
 	if !r.hasTableNews && !connectapi.SameTableStates(r.status.Tables, status.Tables) {
 		r.hasTableNews = true
 		r.stopTimer() // it may be set for later

@@ -95,37 +95,17 @@ func TestTargetsBeyondTheLimitAreReportedTogether(t *testing.T) {
 	}
 }
 
-func TestLastingWarningsAreNotDelayed(t *testing.T) {
+func TestDataLossIsSentAtOnce(t *testing.T) {
+	lost := connectapi.Condition{Code: "rows-lost", Severity: connectapi.SeverityDataLoss, Message: "rows are missing"}
 	var last *connectpb.Report
 	r := &reporter{send: func(m *connectpb.Report) { last = m }}
-	const warning = "warning: lasting: rows are missing"
 
 	r.reportActivity("streaming")
-	r.reportActivity(warning)
+	r.reportStatus(connectapi.StatusReport{Conditions: []connectapi.Condition{lost}})
 	r.close()
 
-	if last.Activity != warning {
+	if len(last.Conditions) != 1 || last.Conditions[0].Code != lost.Code || last.Activity != "" {
 		t.Errorf("the last report is %v", last)
-	}
-}
-
-func TestDataLossIsSentAtOnceInTheFormThatTheWorkerTakes(t *testing.T) {
-	lost := connectapi.Condition{Code: "rows-lost", Severity: connectapi.SeverityDataLoss, Message: "rows are missing"}
-
-	for _, takesConditions := range []bool{true, false} {
-		var last *connectpb.Report
-		s := &taskStream{options: &connectpb.Open{TakesConditions: takesConditions}}
-		s.reports.send = func(m *connectpb.Report) { last = m }
-
-		s.ReportStatus(connectapi.StatusReport{Activity: "streaming"})
-		s.ReportStatus(connectapi.StatusReport{Conditions: []connectapi.Condition{lost}})
-		s.reports.close()
-
-		isCondition := len(last.Conditions) == 1 && last.Conditions[0].Code == lost.Code && last.Activity == ""
-		isText := len(last.Conditions) == 0 && last.Activity == "warning: lasting: rows are missing"
-		if isCondition != takesConditions || isText == takesConditions {
-			t.Errorf("the worker takes conditions: %v, and gets %v", takesConditions, last)
-		}
 	}
 }
 

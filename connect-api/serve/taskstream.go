@@ -80,11 +80,8 @@ func (s *taskStream) ReportActivity(text string) {
 	s.reports.reportActivity(text)
 }
 
-// ReportStatus sends the worker the task's activity and conditions. A worker that knows no conditions gets them as text.
+// ReportStatus sends the worker the task's activity and conditions.
 func (s *taskStream) ReportStatus(status connectapi.StatusReport) {
-	if !s.options.GetTakesConditions() {
-		status = connectapi.StatusReport{Activity: status.Text()}
-	}
 	s.reports.reportStatus(status)
 }
 

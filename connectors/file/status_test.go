@@ -59,7 +59,7 @@ func TestSourceWarnsOfAFileThatIsShorterThanItsOffset(t *testing.T) {
 
 	_, err = reader.open()
 
-	if err != nil || !strings.HasPrefix(status.activity, "warning: lasting: ") {
+	if err != nil || !strings.HasPrefix(status.activity, "data-loss: ") {
 		t.Errorf("the activity is %q (%v)", status.activity, err)
 	}
 }

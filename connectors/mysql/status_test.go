@@ -2,10 +2,12 @@ package mysql_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
@@ -39,14 +41,14 @@ func TestStatusWarnsOfStaleRowsAndStillAnswersSignals(t *testing.T) {
 			f.MustCatchUp()
 			f.Append("test-signal", []byte("test"), []byte(`{"channel":"rest","id":"s","type":"log","data":{}}`))
 			testenv.Eventually(t, time.Minute, "the signal is answered", func() bool {
-				return strings.Contains(f.Activity(), "signal s was accepted")
+				signals := f.LastStatus().Signals
+				return signals != nil && slices.Contains(signals.Accepted, "s")
 			})
 
-			got := f.Activity()
-			warning, activity, hasBoth := strings.Cut(got, "\nactivity: ")
-			isShown := hasBoth && strings.HasPrefix(warning, "warning: ") && strings.Contains(activity, "signal s")
-			if isShown != (c.want != "") || !strings.Contains(warning, f.expand(c.want)) {
-				t.Errorf("the task reports %q, want the warning %q", got, c.want)
+			got := f.LastStatus()
+			isShown := slices.ContainsFunc(got.Conditions, func(c connectapi.Condition) bool { return c.Severity > connectapi.SeverityInfo })
+			if isShown != (c.want != "") || !strings.Contains(got.Text(), f.expand(c.want)) {
+				t.Errorf("the task reports %q, want the warning %q", got.Text(), c.want)
 			}
 		})
 	}
@@ -109,10 +111,13 @@ func TestStatusSaysHowToLoadATableThatWasAddedToTheList(t *testing.T) {
 	f.awaitLog(1, "incremental snapshot of a table is done")
 	f.Restart()
 	f.MustCatchUp()
-	f.awaitActivity(t, "mended: ", false)
+	testenv.Eventually(t, time.Minute, "nothing is resolved", func() bool { return len(f.LastStatus().Resolved) == 0 })
 
 	f.signal("execute-snapshot", `{"data-collections": ["$db.u"], "type": "blocking"}`)
-	f.awaitActivity(t, f.expand("mended: table $db.u needs a snapshot"), true)
+	isOfTable := func(r connectapi.Resolution) bool {
+		return strings.HasPrefix(r.MessagePrefix, f.expand("table $db.u needs a snapshot"))
+	}
+	testenv.Eventually(t, time.Minute, "the need is resolved", func() bool { return slices.ContainsFunc(f.LastStatus().Resolved, isOfTable) })
 }
 
 func TestStatusSaysHowToLoadATableThatTheUserCouldNotSee(t *testing.T) {

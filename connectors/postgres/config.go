@@ -7,7 +7,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
-	released "github.com/penstockio/penstock/connectors/internal/cdc"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/validation"
 	"github.com/penstockio/penstock/internal/pipeline/polling"
@@ -42,7 +41,7 @@ var logSource = connectapi.Source[Config]{
 // Config contains all keys of the connector.
 type Config struct {
 	ConnectionConfig
-	released.Config
+	cdc.Config
 	Options
 	ValueConfig
 }

@@ -3,8 +3,6 @@ package api
 import (
 	"cmp"
 	"slices"
-
-	"github.com/penstockio/penstock/internal/legacy"
 )
 
 // SignalOutcomes says what has become of the last signals of a task. A signal may fail after it was accepted.
@@ -24,7 +22,6 @@ func (t TaskState) HasAcceptedSignal(id string) bool {
 	return slices.Contains(t.signals().Accepted, id)
 }
 
-// signals also works with a released server, which only sends the activity.
 func (t TaskState) signals() *SignalOutcomes {
-	return cmp.Or(t.Signals, (*SignalOutcomes)(legacy.SignalsOf(nil, t.Activity)), &SignalOutcomes{})
+	return cmp.Or(t.Signals, &SignalOutcomes{})
 }

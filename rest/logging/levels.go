@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/kafkaconnect"
 )
 
 // Root is the name of the logger from which all others descend.
@@ -128,7 +128,7 @@ func (l *Levels) IsUsed(name string) bool {
 // silence single classes with that, and must not lose the log of all connectors.
 func Counterpart(name string, level slog.Level) string {
 	isRelated := func(pkg string) bool { return isWithin(name, pkg) || isWithin(pkg, name) }
-	if level > slog.LevelInfo || name == Root || !slices.ContainsFunc(legacy.JavaLoggers, isRelated) {
+	if level > slog.LevelInfo || name == Root || !slices.ContainsFunc(kafkaconnect.JavaLoggers, isRelated) {
 		return ""
 	}
 	return "connector"

@@ -2,21 +2,20 @@ package plugins
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/kafkaconnect"
 )
 
-// CapabilitiesOf returns what the connector of a configuration can do. class is the one that runs it, or nil if that is not
-// installed. The result is never nil, and must not be changed.
-func CapabilitiesOf(class *ConnectorClass, cfg map[string]string) *connectapi.Capabilities {
+// CapabilitiesOf returns what the connectors of a class can do. class is nil if its plugin is not installed. The result is
+// never nil, and must not be changed.
+func CapabilitiesOf(class *ConnectorClass) *connectapi.Capabilities {
 	switch {
 	case class == nil:
-		return legacy.Capabilities(legacy.Class{Name: ownName(SelectorOf(cfg).Class)})
+		return kafkaconnect.Capabilities(kafkaconnect.Class{})
 	case class.Capabilities != nil:
 		return class.Capabilities
 	}
 
-	return legacy.Capabilities(legacy.Class{
-		Name:     class.Name,
+	return kafkaconnect.Capabilities(kafkaconnect.Class{
 		IsJava:   class.IsJava,
 		IsSink:   class.Sink,
 		IsSource: !class.Sink,
@@ -26,5 +25,5 @@ func CapabilitiesOf(class *ConnectorClass, cfg map[string]string) *connectapi.Ca
 
 // Capabilities returns what the connector of a configuration can do; see [CapabilitiesOf]. It starts no plugin.
 func (r *Registry) Capabilities(cfg map[string]string) *connectapi.Capabilities {
-	return CapabilitiesOf(r.Select(SelectorOf(cfg)), cfg)
+	return CapabilitiesOf(r.Select(SelectorOf(cfg)))
 }

@@ -5,21 +5,21 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/kafkaconnect"
 )
 
 // findJavaClass returns the Java class that a user means. Like Kafka Connect it takes the class without its package,
 // and without "Connector" at its end. It returns nil if no such class is known.
-func findJavaClass(name string) *legacy.JavaClass { return javaClassesByName()[name] }
+func findJavaClass(name string) *kafkaconnect.JavaClass { return javaClassesByName()[name] }
 
 // javaClassesByName returns the Java classes by every name that [isClassName] accepts. Of two classes with the same short
 // name, the first counts.
-var javaClassesByName = sync.OnceValue(func() map[string]*legacy.JavaClass {
-	byName := map[string]*legacy.JavaClass{}
-	for i, java := range slices.Backward(legacy.JavaClasses) {
+var javaClassesByName = sync.OnceValue(func() map[string]*kafkaconnect.JavaClass {
+	byName := map[string]*kafkaconnect.JavaClass{}
+	for i, java := range slices.Backward(kafkaconnect.JavaClasses) {
 		simple := java.Class[strings.LastIndex(java.Class, ".")+1:]
 		for _, name := range []string{java.Class, simple, strings.TrimSuffix(simple, "Connector")} {
-			byName[name] = &legacy.JavaClasses[i]
+			byName[name] = &kafkaconnect.JavaClasses[i]
 		}
 	}
 	return byName
@@ -49,7 +49,7 @@ func TaskClass(connectorClass string) string {
 	if java := findJavaClass(connectorClass); java != nil {
 		return java.TaskClass
 	}
-	for _, java := range legacy.JavaClasses {
+	for _, java := range kafkaconnect.JavaClasses {
 		if java.Connector == connectorClass {
 			return java.TaskClass
 		}

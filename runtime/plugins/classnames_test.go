@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/kafkaconnect"
 )
 
 func TestJavaClassesAreFoundByTheNamesThatKafkaConnectTakes(t *testing.T) {
@@ -25,8 +25,8 @@ func TestJavaClassesAreFoundByTheNamesThatKafkaConnectTakes(t *testing.T) {
 
 func TestANameStandsForTheFirstJavaClassThatAcceptsIt(t *testing.T) {
 	for name, got := range javaClassesByName() {
-		first := slices.IndexFunc(legacy.JavaClasses, func(java legacy.JavaClass) bool { return isClassName(name, java.Class) })
-		if first < 0 || got != &legacy.JavaClasses[first] {
+		first := slices.IndexFunc(kafkaconnect.JavaClasses, func(java kafkaconnect.JavaClass) bool { return isClassName(name, java.Class) })
+		if first < 0 || got != &kafkaconnect.JavaClasses[first] {
 			t.Errorf("%q stands for %s, but the first class that accepts it has the index %d", name, got.Class, first)
 		}
 	}

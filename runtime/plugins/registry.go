@@ -13,7 +13,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/kafkaconnect"
 	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
@@ -35,7 +35,7 @@ func (c *ConnectorClass) Type() string {
 // Names returns the Java classes that this class replaces, and its own name.
 func (c *ConnectorClass) Names() []string {
 	names := slices.DeleteFunc(slices.Clone(c.Aliases), func(alias string) bool { return !strings.Contains(alias, ".") })
-	for _, java := range legacy.JavaClasses {
+	for _, java := range kafkaconnect.JavaClasses {
 		if java.Connector == c.Name && !slices.Contains(names, java.Class) {
 			names = append(names, java.Class)
 		}

@@ -3,7 +3,6 @@ package policy
 import (
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -11,7 +10,6 @@ import (
 	"golang.org/x/time/rate"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/internal/limits/shorten"
 )
 
@@ -209,15 +207,6 @@ func (p *Policy) Conditions() []connectapi.Condition {
 		Count:    p.SkippedCount(),
 	}
 	return []connectapi.Condition{skipped, lost}
-}
-
-// LastingWarning returns a warning that records were skipped, or "" if none were.
-//
-// Deprecated: Use Conditions.
-func (p *Policy) LastingWarning() string {
-	return legacy.Lines(slices.DeleteFunc(p.Conditions(), func(c connectapi.Condition) bool {
-		return c.Severity != connectapi.SeverityDataLoss
-	}))
 }
 
 // maxReasonBytes limits the error of a skipped record in the task's status.

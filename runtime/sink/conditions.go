@@ -1,9 +1,6 @@
 package sink
 
-import (
-	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
-)
+import connectapi "github.com/penstockio/penstock/connect-api"
 
 // Conditions returns what the task itself has found, apart from its plugin. It is safe for concurrent use.
 func (t *Task) Conditions() (conditions []connectapi.Condition) {
@@ -17,11 +14,6 @@ func (t *Task) Conditions() (conditions []connectapi.Condition) {
 	}
 	return conditions
 }
-
-// Warning returns the task's conditions as text, or "" if it has none.
-//
-// Deprecated: Use Conditions.
-func (t *Task) Warning() string { return legacy.Lines(t.Conditions()) }
 
 // noteMissedRecords says that records of a topic were removed before the task read them, unless it has said that of another.
 func (t *Task) noteMissedRecords(code, topic string, remedy connectapi.Action, message string) {

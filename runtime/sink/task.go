@@ -284,11 +284,6 @@ func (t *Task) LastingReports() <-chan connectapi.StatusReport { return t.stream
 // TableReports receives a value when Report has changed and has tables.
 func (t *Task) TableReports() <-chan struct{} { return t.stream.TableReports() }
 
-// LastingActivities delivers the same reports as texts.
-//
-// Deprecated: Use LastingReports.
-func (t *Task) LastingActivities() <-chan string { return t.stream.LastingActivities() }
-
 // Waits returns what the task itself waits for.
 func (t *Task) Waits() waiting.Reason { return t.cfg.Account.Waits(t.waits.Longest()) }
 

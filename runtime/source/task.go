@@ -275,11 +275,6 @@ func (t *Task) LastingReports() <-chan connectapi.StatusReport { return t.stream
 // TableReports receives a value when Report has changed and has tables.
 func (t *Task) TableReports() <-chan struct{} { return t.stream.TableReports() }
 
-// LastingActivities delivers the same reports as texts.
-//
-// Deprecated: Use LastingReports.
-func (t *Task) LastingActivities() <-chan string { return t.stream.LastingActivities() }
-
 // Waits returns what the task itself waits for. Records that are not acknowledged yet are the reason only if there is no other:
 // a batch is not acknowledged either while its rows wait for a schema registry or for a new topic.
 func (t *Task) Waits() waiting.Reason {

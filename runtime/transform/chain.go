@@ -8,7 +8,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/format/truncation"
-	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/runtime/transform/internal/smt"
 )
 
@@ -86,11 +85,6 @@ func (c *Chain) Conditions() []connectapi.Condition {
 	}
 	return conditions
 }
-
-// Warning returns the conditions as text, one a line, or "" if there are none.
-//
-// Deprecated: Use Conditions.
-func (c *Chain) Warning() string { return legacy.Lines(c.Conditions()) }
 
 // Apply changes a record. keep is false if a transform has dropped it. If ctx ends between two transforms, Apply returns its
 // error, which is not the record's fault: a long chain of slow patterns can take hours.

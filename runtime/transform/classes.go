@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/kafkaconnect"
 	"github.com/penstockio/penstock/runtime/transform/internal/apache"
 	"github.com/penstockio/penstock/runtime/transform/internal/busrules"
 	"github.com/penstockio/penstock/runtime/transform/internal/confluent"
@@ -82,7 +82,7 @@ func (c catalog[T]) explainUnknown(name string) string {
 		return unknown + "; add $Key or $Value, and take care that a shell does not replace it"
 	}
 
-	if reason, isUnneeded := legacy.UnneededTransforms[shortName(name)]; isUnneeded {
+	if reason, isUnneeded := kafkaconnect.UnneededTransforms[shortName(name)]; isUnneeded {
 		return "not needed: " + reason
 	}
 

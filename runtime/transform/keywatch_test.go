@@ -34,12 +34,17 @@ func warningOfChain(t *testing.T, chain *Chain, form func(key string) (k, v conn
 			t.Fatal(err)
 		}
 	}
-	return chain.Warning()
+	return warningsOf(chain)
+}
+
+// warningsOf returns the conditions of a chain as text.
+func warningsOf(chain *Chain) string {
+	return connectapi.StatusReport{Conditions: chain.Conditions()}.Text()
 }
 
 func checkKeyWarning(t *testing.T, name, got, want string) {
 	t.Helper()
-	if strings.HasPrefix(got, "lasting: ") != (want != "") || !strings.Contains(got, want) {
+	if strings.HasPrefix(got, "data-loss: ") != (want != "") || !strings.Contains(got, want) {
 		t.Errorf("%s: the warning is %q, want %q", name, got, want)
 	}
 }

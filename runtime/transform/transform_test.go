@@ -213,8 +213,8 @@ func TestAPayloadStaysAStringRatherThanLoseValues(t *testing.T) {
 
 		_, err := chain.Apply(t.Context(), r)
 
-		if err != nil || isExpanded == (string(r.Value.Encoded()) == payload) || isExpanded != (chain.Warning() == "") {
-			t.Errorf("%s: the value is %q, the warning %q, and the error %v", payload, r.Value.Encoded(), chain.Warning(), err)
+		if err != nil || isExpanded == (string(r.Value.Encoded()) == payload) || isExpanded != (warningsOf(chain) == "") {
+			t.Errorf("%s: the value is %q, the warning %q, and the error %v", payload, r.Value.Encoded(), warningsOf(chain), err)
 		}
 	}
 }
@@ -299,7 +299,7 @@ func TestTransformsWarnOfSettingsThatGoWrongInSilence(t *testing.T) {
 		{zone + "include.list=source:t", event, ""},
 		{routing + "created", event, "change.NAME"},
 		{routing + "change.created", event, ""},
-		{toKey + "sku", tombstone, "lasting: transforms.t.fields gives rows new keys"},
+		{toKey + "sku", tombstone, "data-loss: transforms.t.fields gives rows new keys"},
 		{toKey + "id", tombstone, ""},
 	} {
 		cfg := map[string]string{"transforms": "t", "predicates": "p", "predicates.p.type": "RecordIsTombstone"}
@@ -315,7 +315,7 @@ func TestTransformsWarnOfSettingsThatGoWrongInSilence(t *testing.T) {
 			t.Fatalf("%s: %v", c.transform, err)
 		}
 
-		if got := chain.Warning(); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if got := warningsOf(chain); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s: the warning is %q, want %q", c.transform, got, c.want)
 		}
 	}
@@ -343,8 +343,8 @@ func TestUnwrapWarnsIfOldKeysLeaveNothingOfADelete(t *testing.T) {
 			_, _ = chain.Apply(t.Context(), &Record{})
 		}
 
-		if err != nil || strings.Contains(chain.Warning(), "keep deleted rows") != c.warns {
-			t.Errorf("%+v: the warning is %q (%v)", c, chain.Warning(), err)
+		if err != nil || strings.Contains(warningsOf(chain), "keep deleted rows") != c.warns {
+			t.Errorf("%+v: the warning is %q (%v)", c, warningsOf(chain), err)
 		}
 	}
 }
@@ -371,7 +371,7 @@ func TestTransformsWarnOfPatternsThatMatchNoTopic(t *testing.T) {
 			for _, topic := range topics {
 				_, _ = chain.Apply(t.Context(), &Record{Topic: topic})
 			}
-			return chain.Warning()
+			return warningsOf(chain)
 		}
 
 		if got := warningAfter(nil, "shop.db.people"); !strings.HasPrefix(got, key+" has matched no topic") {
@@ -421,7 +421,7 @@ func TestTransformsWarnOfFieldsThatAreNotThere(t *testing.T) {
 				}
 			}
 
-			if got := chain.Warning(); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			if got := warningsOf(chain); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 				t.Errorf("%s, %s: the warning is %q, want %q", class, name, got, c.want)
 			}
 		}
@@ -438,7 +438,7 @@ func TestUnwrapWarnsOfAddedFieldsThatNoEventHas(t *testing.T) {
 					t.Fatal(err)
 				}
 
-				if got := chain.Warning(); !strings.Contains(got, want) || (got == "") != (want == "") {
+				if got := warningsOf(chain); !strings.Contains(got, want) || (got == "") != (want == "") {
 					t.Errorf("%s=%s with %s: the warning is %q, want %q", key, names, input, got, want)
 				}
 			}
@@ -456,7 +456,7 @@ func TestUnwrapWarnsIfItDropsTheTombstonesOfFlatRows(t *testing.T) {
 			}
 		}
 
-		if got := chain.Warning(); strings.Contains(got, "no record was a change event") != isFlat {
+		if got := warningsOf(chain); strings.Contains(got, "no record was a change event") != isFlat {
 			t.Errorf("%s: the warning is %q", input, got)
 		}
 	}
@@ -508,7 +508,7 @@ func TestUnwrapWarnsOfRowsThatAreRewrittenAlready(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if got := chain.Warning(); strings.Contains(got, "unwrapped already") != c.warns {
+		if got := warningsOf(chain); strings.Contains(got, "unwrapped already") != c.warns {
 			t.Errorf("%s, %s: the warning is %q", c.mode, c.value, got)
 		}
 	}

@@ -12,7 +12,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/conditionid"
+	"github.com/penstockio/penstock/internal/upgrade"
 	"github.com/penstockio/penstock/runtime/kafka/table"
 )
 
@@ -94,7 +95,7 @@ func (s *Status) SetConditions(conditions []connectapi.Condition) {
 func (s Status) TaskConditions() (conditions []connectapi.Condition) {
 	if s.Conditions == nil {
 		for line := range strings.Lines(s.Warning) {
-			conditions = append(conditions, legacy.Classify(strings.TrimSuffix(line, "\n"), connectapi.SeverityWarning))
+			conditions = append(conditions, upgrade.ConditionFromText(strings.TrimSuffix(line, "\n"), connectapi.SeverityWarning))
 		}
 		return conditions
 	}
@@ -129,7 +130,7 @@ func decodeStored(value []byte) (StoredCondition, error) {
 
 	stored := StoredCondition{Condition: record.decode(), Task: record.Task, At: record.At}
 	if record.Version < conditionVersion {
-		stored.Condition = legacy.Classify(record.Text, connectapi.SeverityDataLoss)
+		stored.Condition = upgrade.ConditionFromText(record.Text, connectapi.SeverityDataLoss)
 	}
 	return stored, nil
 }
@@ -139,7 +140,7 @@ func encodeStored(c StoredCondition) []byte {
 }
 
 // conditionID returns the id in the key of a new record.
-func conditionID(id legacy.Identity) string {
+func conditionID(id conditionid.ID) string {
 	if id.Text != "" {
 		return hashOf(id.Text) // as in version 1
 	}
@@ -183,12 +184,12 @@ func (s *Statuses) placeFor(connector string, c connectapi.Condition) (id string
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	identity, ofCode := legacy.IdentityOf(c), 0
+	identity, ofCode := conditionid.Of(c), 0
 	for id, stored := range s.conditions[connector] {
 		if stored.Code != c.Code {
 			continue
 		}
-		if legacy.IdentityOf(stored.Condition) == identity {
+		if conditionid.Of(stored.Condition) == identity {
 			return id, true
 		}
 		ofCode++

@@ -47,6 +47,9 @@ type Status struct {
 	Failures    int   `json:"failures,omitempty"`
 	LastFailure int64 `json:"last_failure_ms,omitempty"`
 
+	// For a failed task: the action that ends its failure, if its error names one.
+	RemedyAction string `json:"remedy_action,omitempty"`
+
 	// For a sink task that has failed at a record: the id of that.
 	FailedRecord string `json:"failed_record,omitempty"`
 

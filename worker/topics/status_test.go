@@ -108,7 +108,7 @@ func TestASinkIsWarnedOfATopicThatWasCreatedAgainOrHasGrown(t *testing.T) {
 		if err := statuses.PutActiveTopic(ctx, "c", 0, topic); err != nil {
 			t.Fatal(err)
 		}
-		if got := statuses.Warnings("c"); len(got) != step.warnings {
+		if got := statuses.StoredConditions("c"); len(got) != step.warnings {
 			t.Fatalf("after the id %q the warnings are %v", step.id, got)
 		}
 		if got := statuses.HasGrown("c", "orders", step.partitions); got != (step.partitions == 4) {

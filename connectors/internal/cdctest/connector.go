@@ -296,11 +296,16 @@ func (c *Connector) Reports() []Report {
 	return slices.Clone(c.reports)
 }
 
-// Activity returns the last status that a task has reported, as one text: its conditions, and then its activity.
-func (c *Connector) Activity() string {
+// LastStatus returns the last status that a task has reported.
+func (c *Connector) LastStatus() connectapi.StatusReport {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.status.Text()
+	return c.status
+}
+
+// Activity returns the last status that a task has reported, as one text: its conditions, and then its activity.
+func (c *Connector) Activity() string {
+	return c.LastStatus().Text()
 }
 
 // AwaitCondition waits until the task's status shows a condition, and returns it. If that fails, so does the test.

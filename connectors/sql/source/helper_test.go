@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -220,6 +221,11 @@ func (r *run) ReportActivity(text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.activity = text
+}
+
+// hasWarning reports whether the status has a condition that needs attention.
+func (r *run) hasWarning() bool {
+	return regexp.MustCompile(`(?m)^(warning|data-loss|error): `).MatchString(r.activity)
 }
 
 // start opens the only task of a connector.

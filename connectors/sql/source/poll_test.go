@@ -135,13 +135,13 @@ func TestTimesThatSQLiteCannotReadGetALastingWarning(t *testing.T) {
 			r := db.start(nil, "mode=timestamp", rows, "db.timezone=Asia/Tokyo", "table.poll.interval.ms=1")
 			r.expect(1)
 			checkContains(t, textOf(r.records[0].Value), "changed=1719835200000")
-			if strings.Contains(r.activity, "warning: ") {
+			if r.hasWarning() {
 				t.Errorf("the status is %q", r.activity)
 			}
 
 			db.insert(2, 2, "2024-07-01T12:00:02+0200")
 			r.awaitStatus(`column changed for a time, such as "2024-07-01T12:00:02+0200"`)
-			checkContains(t, r.activity, "lasting: ")
+			checkContains(t, r.activity, "data-loss: ")
 			db.exec("DELETE FROM events WHERE id = 2")
 		}
 	})
@@ -430,7 +430,7 @@ func TestChangedColumnsAreFollowed(t *testing.T) {
 		r.expect(1, 2, 3)
 
 		checkContains(t, textOf(r.records[2].Value), "Struct{id=3,v=3,w=new}")
-		if strings.Contains(r.activity, "warning: ") {
+		if r.hasWarning() {
 			t.Errorf("the status is %q", r.activity)
 		}
 	})
@@ -483,7 +483,7 @@ func TestIDsThatGoBackAreNoticedButDeletesAreNot(t *testing.T) {
 
 		for _, id := range []int{4, 3, 1, 2} {
 			db.exec(fmt.Sprint("DELETE FROM events WHERE id = ", id))
-			if first.pollAgain(); strings.Contains(first.activity, "warning: ") {
+			if first.pollAgain(); first.hasWarning() {
 				t.Fatalf("after deleting row %d the status is %q", id, first.activity)
 			}
 		}
@@ -494,7 +494,7 @@ func TestIDsThatGoBackAreNoticedButDeletesAreNot(t *testing.T) {
 		db.exec(restart[db.Dialect], insert)
 
 		first.awaitStatus("events has new rows that lie before its offset (id 4)")
-		checkContains(t, first.activity, "lasting: ")
+		checkContains(t, first.activity, "data-loss: ")
 		db.start(first.committed, settings...).awaitStatus("has new rows that lie before") // from the counter alone
 	})
 }
@@ -521,7 +521,7 @@ func TestATableThatWasTruncatedAndFilledIsNoticed(t *testing.T) {
 		r.expect(1, 2, 3, 4)
 		for _, harmless := range []string{"VACUUM FULL a", "DELETE FROM a WHERE id = 4", "VACUUM FULL a"} {
 			db.exec(harmless)
-			if r.pollAgain(); strings.Contains(r.activity, "warning: ") {
+			if r.pollAgain(); r.hasWarning() {
 				t.Fatalf("after %s the status is %q", harmless, r.activity)
 			}
 		}
@@ -551,7 +551,7 @@ func TestATableThatWasCreatedAnewIsNoticedOnce(t *testing.T) {
 		third.expect()
 
 		checkContains(t, second.activity, "table public.events was recreated")
-		if strings.Contains(third.activity, "warning: ") {
+		if third.hasWarning() {
 			t.Errorf("the status is still %q", third.activity)
 		}
 	})

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/settingname"
 	"github.com/penstockio/penstock/rest/api"
@@ -16,9 +15,7 @@ import (
 // its part of the URL or its key in the file (see package settingname), but most settings have neither. The zero value
 // adds no hints.
 type Hints struct {
-	part     namedPart
-	isLegacy bool // the connector does not know the names
-
+	part  namedPart
 	known map[string]string // the results of AddTo, since thousands of tables may have the same cause; may be nil
 }
 
@@ -28,9 +25,7 @@ func HintsFor(p topics.Pipeline, name string, classes []*plugins.ConnectorClass)
 	if !isFound {
 		return Hints{}
 	}
-
-	config := p.Connectors[pipelinefile.ConnectorName(p.File.Name, name)]
-	return Hints{part: part, isLegacy: config[settingname.Key] == "" || !part.class.Capabilities.NamesSettings}
+	return Hints{part: part}
 }
 
 // AddTo returns a message of the connector, followed by its hints.
@@ -51,9 +46,6 @@ func (h Hints) AddTo(message string) string {
 
 func (h Hints) explain(message string) string {
 	names, keys := h.part.names, h.part.class.Config
-	if h.isLegacy {
-		message = legacy.RenameSettings(message, names, keys)
-	}
 
 	var hints, others []string
 	isSeen := map[string]bool{}
@@ -61,7 +53,7 @@ func (h Hints) explain(message string) string {
 		setting := match[1]
 		switch _, isOfPlugin := keys.Key(setting); {
 		case isSeen[setting], names[setting] == settingname.Config:
-		case names[setting] != "": // in a fixed text, such as that of a refused setting
+		case names[setting] != "": // in a fixed text, or from a connector that was stored without the names
 			hints = append(hints, setting+" is "+names.Of(setting))
 		case isOfPlugin:
 			others = append(others, setting)

@@ -72,19 +72,14 @@ func TestAConnectorGetsTheNamesOfItsSettingsAndKeepsItsMessages(t *testing.T) {
 	}
 }
 
-func TestMessagesOfAReleasedPluginGetTheWordsOfTheURLAndTheFile(t *testing.T) {
+func TestAPipelineThatWasStoredWithoutTheNamesOfItsSettingsGetsThemAsHints(t *testing.T) {
 	in := inputWithURL(t)
 	hints := HintsFor(topics.Pipeline{File: in.File}, "copy", in.Classes)
 
 	for _, c := range [][2]string{
-		{"Check db.password and db.address.", "Check the URL's password and the URL."},
-		{"set db.tls.mode=full, or remove db.tls.mode", "set ?tls=full, or remove the URL's parameter tls"},
-		{"Invalid value x for configuration db.tls.mode", "Invalid value x for the URL's parameter tls"},
-		{"port: the port of the database is closed", "the port of the database is closed"},
-		{"db.tls.mode: it must be full or off", "the URL's parameter tls: it must be full or off"},
-		{"name it in replica.adopt, or set tasks.max=2", "name it in targets.copy.adopt, or set targets.copy.tasks: 2"},
+		{"check db.password", "check db.password (db.password is the URL's password)"},
+		{"name it in replica.adopt", "name it in replica.adopt (replica.adopt is targets.copy.adopt)"},
 		{"choose another slot.name", "choose another slot.name (a pipeline file takes slot.name under targets.copy.config)"},
-		{`"db.password" is refused: check db.password`, `"db.password" is refused: check the URL's password`},
 
 		// These stay as they are.
 		{"fetch.size: it must be above 0"},

@@ -777,8 +777,9 @@ type Description struct {
 	TransactionBoundaries bool                   `protobuf:"varint,8,opt,name=transaction_boundaries,json=transactionBoundaries,proto3" json:"transaction_boundaries,omitempty"` // tasks mark where transactions begin and end
 	Metrics               []*Metric              `protobuf:"bytes,10,rep,name=metrics,proto3" json:"metrics,omitempty"`
 	OtherKeys             []*OtherKey            `protobuf:"bytes,11,rep,name=other_keys,json=otherKeys,proto3" json:"other_keys,omitempty"`
-	CleansUp              bool                   `protobuf:"varint,12,opt,name=cleans_up,json=cleansUp,proto3" json:"cleans_up,omitempty"` // the source wants the call Delete
-	Capabilities          string                 `protobuf:"bytes,13,opt,name=capabilities,proto3" json:"capabilities,omitempty"`          // a JSON object, see docs/internals/formats/plugin-protocol.md; empty: it declares none
+	CleansUp              bool                   `protobuf:"varint,12,opt,name=cleans_up,json=cleansUp,proto3" json:"cleans_up,omitempty"`                         // the source wants the call Delete
+	Capabilities          string                 `protobuf:"bytes,13,opt,name=capabilities,proto3" json:"capabilities,omitempty"`                                  // a JSON object, see docs/internals/formats/plugin-protocol.md; empty: it declares none
+	PipelineProtocol      uint32                 `protobuf:"varint,14,opt,name=pipeline_protocol,json=pipelineProtocol,proto3" json:"pipeline_protocol,omitempty"` // version of the pipeline protocol: 1. Only a connector that takes part in pipelines needs it
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
 }
@@ -895,6 +896,13 @@ func (x *Description) GetCapabilities() string {
 		return x.Capabilities
 	}
 	return ""
+}
+
+func (x *Description) GetPipelineProtocol() uint32 {
+	if x != nil {
+		return x.PipelineProtocol
+	}
+	return 0
 }
 
 // OtherKey describes keys that the connector does not have, but that occur in configurations people bring from similar
@@ -2667,6 +2675,7 @@ type Failure struct {
 	Key           string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`                               // of CONFIG: the configuration key at fault
 	BackoffMs     int64                  `protobuf:"varint,4,opt,name=backoff_ms,json=backoffMs,proto3" json:"backoff_ms,omitempty"` // of TRANSIENT: the time before the next attempt
 	Trace         string                 `protobuf:"bytes,5,opt,name=trace,proto3" json:"trace,omitempty"`
+	Remedy        string                 `protobuf:"bytes,6,opt,name=remedy,proto3" json:"remedy,omitempty"` // what ends the failure: rebuild or rebuild-from-snapshot; empty: only the message tells
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2736,18 +2745,25 @@ func (x *Failure) GetTrace() string {
 	return ""
 }
 
+func (x *Failure) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
 // Report contains what the task does, what it waits for, and values of the connector's metrics.
 type Report struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	WaitingFor string                 `protobuf:"bytes,1,opt,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"` // empty: nothing
 	Metrics    map[string]float64     `protobuf:"bytes,2,rep,name=metrics,proto3" json:"metrics,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
 	Activity   string                 `protobuf:"bytes,3,opt,name=activity,proto3" json:"activity,omitempty"` // what the task is doing, for people; each report repeats it
-	// These two are only sent if Open has takes_conditions. Each report repeats them.
+	// Each report repeats these two.
 	Conditions []*Condition  `protobuf:"bytes,4,rep,name=conditions,proto3" json:"conditions,omitempty"` // the oldest first
 	Resolved   []*Resolution `protobuf:"bytes,5,rep,name=resolved,proto3" json:"resolved,omitempty"`
-	// The tables that the task replicates, under the same condition. Each report repeats them. Absent: it has listed none yet.
+	// The tables that the task replicates. Each report repeats them. Absent: it has listed none yet.
 	Tables *TableList `protobuf:"bytes,6,opt,name=tables,proto3" json:"tables,omitempty"`
-	// What has become of a source's last signals, under the same condition. Each report repeats both.
+	// What has become of a source's last signals. Each report repeats both.
 	AcceptedSignals []string          `protobuf:"bytes,7,rep,name=accepted_signals,json=acceptedSignals,proto3" json:"accepted_signals,omitempty"`                                                                     // their ids
 	FailedSignals   map[string]string `protobuf:"bytes,8,rep,name=failed_signals,json=failedSignals,proto3" json:"failed_signals,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // the reasons, by id. A signal may fail after it was accepted
 	unknownFields   protoimpl.UnknownFields
@@ -3436,7 +3452,7 @@ type Open struct {
 	ExactlyOnce     bool                   `protobuf:"varint,11,opt,name=exactly_once,json=exactlyOnce,proto3" json:"exactly_once,omitempty"`                // source: the host writes in transactions, so `produced` comes only after their commits
 	MaxBatches      uint32                 `protobuf:"varint,12,opt,name=max_batches,json=maxBatches,proto3" json:"max_batches,omitempty"`                   // source: batches that the host can queue; after more, it reads no reports until it has room. 0: unknown
 	EndsAtFailure   bool                   `protobuf:"varint,20,opt,name=ends_at_failure,json=endsAtFailure,proto3" json:"ends_at_failure,omitempty"`        // sink: the host ends the task at the first `failed`, and commits what is durable by then
-	TakesConditions bool                   `protobuf:"varint,13,opt,name=takes_conditions,json=takesConditions,proto3" json:"takes_conditions,omitempty"`    // the host reads Report.conditions and Report.resolved
+	TakesConditions bool                   `protobuf:"varint,13,opt,name=takes_conditions,json=takesConditions,proto3" json:"takes_conditions,omitempty"`    // always true; without it, a plugin of an earlier SDK would send its conditions as text
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -5056,7 +5072,7 @@ const file_connect_proto_rawDesc = "" +
 	"connectors\x18\x01 \x03(\v2 .penstock.connect.v1.DescriptionR\n" +
 	"connectors\x12\x1d\n" +
 	"\n" +
-	"depends_on\x18\x02 \x03(\tR\tdependsOn\"\x8e\x04\n" +
+	"depends_on\x18\x02 \x03(\tR\tdependsOn\"\xbb\x04\n" +
 	"\vDescription\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -5071,7 +5087,8 @@ const file_connect_proto_rawDesc = "" +
 	"\n" +
 	"other_keys\x18\v \x03(\v2\x1d.penstock.connect.v1.OtherKeyR\totherKeys\x12\x1b\n" +
 	"\tcleans_up\x18\f \x01(\bR\bcleansUp\x12\"\n" +
-	"\fcapabilities\x18\r \x01(\tR\fcapabilities\")\n" +
+	"\fcapabilities\x18\r \x01(\tR\fcapabilities\x12+\n" +
+	"\x11pipeline_protocol\x18\x0e \x01(\rR\x10pipelineProtocol\")\n" +
 	"\x04Kind\x12\v\n" +
 	"\aUNKNOWN\x10\x00\x12\n" +
 	"\n" +
@@ -5305,14 +5322,15 @@ const file_connect_proto_rawDesc = "" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05slots\x18\x02 \x01(\rR\x05slots\x12\x1d\n" +
 	"\n" +
-	"slot_bytes\x18\x03 \x01(\rR\tslotBytes\"\xff\x01\n" +
+	"slot_bytes\x18\x03 \x01(\rR\tslotBytes\"\x97\x02\n" +
 	"\aFailure\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.penstock.connect.v1.Failure.KindR\x04kind\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x1d\n" +
 	"\n" +
 	"backoff_ms\x18\x04 \x01(\x03R\tbackoffMs\x12\x14\n" +
-	"\x05trace\x18\x05 \x01(\tR\x05trace\"\\\n" +
+	"\x05trace\x18\x05 \x01(\tR\x05trace\x12\x16\n" +
+	"\x06remedy\x18\x06 \x01(\tR\x06remedy\"\\\n" +
 	"\x04Kind\x12\n" +
 	"\n" +
 	"\x06SYSTEM\x10\x00\x12\n" +

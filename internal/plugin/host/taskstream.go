@@ -22,15 +22,10 @@ import (
 
 // Report is what a task has reported about itself.
 type Report struct {
-	At         time.Time          // zero: the task has reported nothing yet
-	WaitingFor string             // why the task makes no progress; empty: it waits for nothing
-	Metrics    map[string]float64 // see connectapi.SplitTargetMetric for the keys
-
-	// Status has what the task is doing, and its conditions. Those of a plugin that reports prefixed lines are among them.
-	Status connectapi.StatusReport
-
-	// Activity is Status as one text; see [connectapi.StatusReport.Text].
-	Activity string
+	At         time.Time               // zero: the task has reported nothing yet
+	WaitingFor string                  // why the task makes no progress; empty: it waits for nothing
+	Metrics    map[string]float64      // see connectapi.SplitTargetMetric for the keys
+	Status     connectapi.StatusReport // what the task is doing, and its conditions
 }
 
 // taskStream is what the streams of source and sink tasks have in common. One goroutine receives messages,
@@ -43,9 +38,8 @@ type taskStream struct {
 	cancel  context.CancelCauseFunc
 	report  atomic.Pointer[Report]
 
-	lastingReports    chan connectapi.StatusReport // see LastingReports
-	lastingActivities chan string
-	tableReports      chan struct{} // see TableReports
+	lastingReports chan connectapi.StatusReport // see LastingReports
+	tableReports   chan struct{}                // see TableReports
 
 	sending sync.Mutex // gRPC allows only one goroutine to send
 
@@ -66,7 +60,6 @@ func (s *taskStream) open(ctx context.Context, p *Process, method, name string, 
 	s.process, s.name = p, name
 	s.opened, s.ended = make(chan struct{}), make(chan struct{})
 	s.lastingReports = make(chan connectapi.StatusReport, maxLastingReports)
-	s.lastingActivities = make(chan string, maxLastingReports)
 	s.tableReports = make(chan struct{}, 1)
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 
@@ -201,11 +194,6 @@ const maxLastingReports = 32
 // report follows at once.
 func (s *taskStream) LastingReports() <-chan connectapi.StatusReport { return s.lastingReports }
 
-// LastingActivities delivers the same reports as texts.
-//
-// Deprecated: Use LastingReports.
-func (s *taskStream) LastingActivities() <-chan string { return s.lastingActivities }
-
 // TableReports receives a value when Report has changed and has tables.
 func (s *taskStream) TableReports() <-chan struct{} { return s.tableReports }
 
@@ -218,15 +206,8 @@ func (s *taskStream) setReport(m *connectpb.Report) error {
 		return s.protocolError(err)
 	}
 
-	activity := m.GetActivity()
-	if len(m.GetConditions())+len(m.GetResolved()) > 0 {
-		activity = reported.Text()
-	}
-	activity = shorten.EndWithCount(activity, connectpb.MaxActivityBytes)
-
 	if wire.ChangesStored(s.Report().Status, reported) {
 		offer(s.lastingReports, reported)
-		offer(s.lastingActivities, activity)
 	}
 
 	s.report.Store(&Report{
@@ -234,7 +215,6 @@ func (s *taskStream) setReport(m *connectpb.Report) error {
 		WaitingFor: shorten.EndWithCount(m.GetWaitingFor(), maxWaitingForBytes),
 		Metrics:    m.GetMetrics(),
 		Status:     reported,
-		Activity:   activity,
 	})
 	if reported.Tables != nil {
 		offer(s.tableReports, struct{}{})

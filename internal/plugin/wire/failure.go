@@ -17,6 +17,7 @@ import (
 const (
 	maxText         = 32 << 10     // bytes of an error message or a trace that is sent
 	maxReceivedText = maxText + 64 // the sender has added how much it left out
+	maxActionBytes  = 64           // of the name of a remedy
 
 	maxRetryDelay = 24 * time.Hour // the longest delay that a plugin can ask for before the next attempt
 )
@@ -33,6 +34,7 @@ func EncodeError(err error) *connectpb.Failure {
 		Key:       e.Key,
 		BackoffMs: e.RetryAfter.Milliseconds(),
 		Trace:     cut(e.Trace, maxText),
+		Remedy:    prefixOf(string(connectapi.RemedyOf(err)), maxActionBytes),
 	}
 }
 
@@ -46,7 +48,8 @@ func DecodeError(m *connectpb.Failure) error {
 	if m.Kind > connectpb.Failure_SYSTEM && m.Kind <= connectpb.Failure_END_OF_INPUT {
 		kind = connectapi.Kind(m.Kind)
 	}
-	cause := errors.New(cut(m.Message, maxReceivedText))
+	remedy := connectapi.Action(prefixOf(m.Remedy, maxActionBytes))
+	cause := connectapi.WithRemedy(errors.New(cut(m.Message, maxReceivedText)), remedy)
 	if kind == connectapi.EndOfInput {
 		cause = io.EOF
 	}

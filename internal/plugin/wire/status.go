@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/conditionid"
 	"github.com/penstockio/penstock/internal/limits/shorten"
 	"github.com/penstockio/penstock/internal/plugin/connectpb"
 )
@@ -53,8 +53,7 @@ func EncodeStatus(m *connectpb.Report, status connectapi.StatusReport) {
 	}
 }
 
-// DecodeStatus returns the status in a report, including the conditions that its activity has as prefixed lines. It
-// returns an error if the report has too many.
+// DecodeStatus returns the status in a report. It returns an error if the report has too many conditions or resolutions.
 func DecodeStatus(m *connectpb.Report) (connectapi.StatusReport, error) {
 	if n := len(m.GetConditions()); n > connectapi.MaxConditions {
 		return connectapi.StatusReport{}, fmt.Errorf("it reported %d conditions, where at most %d are allowed",
@@ -65,7 +64,7 @@ func DecodeStatus(m *connectpb.Report) (connectapi.StatusReport, error) {
 			n, connectapi.MaxResolutions)
 	}
 
-	status := legacy.ParseActivity(shorten.EndWithCount(m.GetActivity(), connectpb.MaxActivityBytes))
+	status := connectapi.StatusReport{Activity: shorten.EndWithCount(m.GetActivity(), connectpb.MaxActivityBytes)}
 	for _, c := range m.GetConditions() {
 		severity := connectapi.SeverityWarning // for one of a later release
 		if c.Severity >= connectpb.Condition_INFO && c.Severity <= connectpb.Condition_ERROR {
@@ -106,10 +105,10 @@ func DecodeStatus(m *connectpb.Report) (connectapi.StatusReport, error) {
 // ChangesStored reports whether a status has the worker store or delete other conditions than the one before it. Such a
 // report must not be delayed or skipped: the task may end, or report something else, at any moment.
 func ChangesStored(before, now connectapi.StatusReport) bool {
-	dataLosses := func(status connectapi.StatusReport) (ids []legacy.Identity) {
+	dataLosses := func(status connectapi.StatusReport) (ids []conditionid.ID) {
 		for _, c := range status.Conditions {
 			if c.Severity == connectapi.SeverityDataLoss {
-				ids = append(ids, legacy.IdentityOf(c))
+				ids = append(ids, conditionid.Of(c))
 			}
 		}
 		return ids
@@ -120,7 +119,7 @@ func ChangesStored(before, now connectapi.StatusReport) bool {
 // bounded returns a condition within the limits, whose texts are valid UTF-8.
 func bounded(c connectapi.Condition) connectapi.Condition {
 	if !wellFormedCode.MatchString(c.Code) {
-		c.Code = legacy.Unclassified
+		c.Code = conditionid.Unclassified
 	}
 	c.Message = cmp.Or(prefixOf(c.Message, connectapi.MaxConditionBytes), c.Code)
 	c.Count = max(c.Count, 0)

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/conditionid"
 	"github.com/penstockio/penstock/internal/plugin/connectpb"
 )
 
@@ -46,7 +46,7 @@ func TestConditionsOfAPluginAreBounded(t *testing.T) {
 	}})
 
 	want := []connectapi.Condition{
-		{Code: legacy.Unclassified, Severity: connectapi.SeverityWarning, Message: long[:connectapi.MaxConditionBytes]},
+		{Code: conditionid.Unclassified, Severity: connectapi.SeverityWarning, Message: long[:connectapi.MaxConditionBytes]},
 		{Code: "a", Message: "a", Subject: connectapi.Subject{Table: long[:maxSubjectBytes]}},
 		{Code: "b", Message: "b"},
 	}
@@ -56,6 +56,16 @@ func TestConditionsOfAPluginAreBounded(t *testing.T) {
 
 	if _, err := DecodeStatus(&connectpb.Report{Conditions: make([]*connectpb.Condition, connectapi.MaxConditions+1)}); err == nil {
 		t.Error("too many conditions are accepted")
+	}
+}
+
+func TestAnActivityIsOnlyText(t *testing.T) {
+	const text = "warning: lasting: rows are missing\nactivity: streaming; signal a was accepted"
+
+	got, err := DecodeStatus(&connectpb.Report{Activity: text})
+
+	if diff := cmp.Diff(connectapi.StatusReport{Activity: text}, got); err != nil || diff != "" {
+		t.Error(err, diff)
 	}
 }
 

@@ -143,7 +143,7 @@ func applyFilePipeline(sh shell) {
 		"name=out\nconnector.class=FileStreamSink\ntopics=lines\nmy.password=hunter1\nfile="+sh.path("out"))
 	invalid := sh.withInput("{name: bad, connector.class: FileStreamSource, file: x, topic: x, tasks.max: many}")
 
-	sh.expect(0, "plugins list", "source")
+	sh.expect(0, "plugin list", "source")
 	sh.expect(0, "plugin describe FileStreamSource", "topic STRING (required)")
 	sh.withInput("{name: a, connector.class: None, pin: hunter1}").expect(4, "connector apply -f -", "None")
 	invalid.expect(1, "connector validate -f files -f -", "in ok", "bad fail", "tasks.max")
@@ -157,7 +157,7 @@ func applyFilePipeline(sh shell) {
 
 	sh.expect(0, "connector diff -f files")
 	sh.expect(4, "connector create -f files", "exists already")
-	sh.expect(0, "connectors list", "out sink FileStreamSink RUNNING 1/1")
+	sh.expect(0, "connector list", "out sink FileStreamSink RUNNING 1/1")
 	sh.expect(0, "connector status in -o yaml", "state: RUNNING")
 	sh.expect(3, "connector status none")
 	sh.expect(0, "connector get out -o json", `"my.password": "[hidden]"`)
@@ -218,7 +218,7 @@ func useTopicsAndGroups(sh shell) {
 	sh.expect(3, "topic produce orders")
 	sh.expect(4, "topic create orders --config retention.ms=long", "retention.ms")
 	sh.expect(0, "topic create orders --partitions 2 --config retention.ms=7200000")
-	sh.await("topics list -o name", "orders\n")
+	sh.await("topic list -o name", "orders\n")
 	sh.withInput("a=1\nb=2\na=").expect(0,
 		"topic produce orders --partition 1 --key-separator = --tombstones --header h=v", "orders 3")
 	sh.withInput("a").expect(2, "topic produce orders --key-separator =", "line 1")
@@ -234,7 +234,7 @@ func useTopicsAndGroups(sh shell) {
 	sh.expect(0, "connector stop orders")
 	sh.await("group describe connect-orders", "members: 0")
 
-	sh.expect(0, "groups list", "connect-orders consumer Empty")
+	sh.expect(0, "group list", "connect-orders consumer Empty")
 	sh.expect(4, "group reset connect-orders --to 9 --yes", "outside")
 	sh.expect(0, "group reset connect-orders --to earliest --dry-run", "orders 1 3 0")
 	sh.expect(0, "group reset connect-orders --to 1h --yes", "orders 1 3 0")

@@ -140,7 +140,7 @@ func TestSourceIsClosedBeforeItsNextVersionOpensAndReportsWhilePaused(t *testing
 		reports, _ := strconv.Atoi(line)
 		return reports > 60
 	})
-	write(t, source.file+".warning", "warning: the log grows")
+	write(t, source.file+".activity", "the log grows")
 	awaitAnswer(t, s, "/connectors/in/tasks/0/status", "the log grows")
 	if calls := strings.Join(source.calls(), "\n"); strings.Count(calls, "close") != 1 {
 		t.Errorf("the paused task was closed:\n%s", calls)

@@ -43,7 +43,7 @@ func TestTheCoreNamesNoConnector(t *testing.T) {
 
 			for _, text := range codeOf(t, path) {
 				checked[filepath.Ext(path)]++
-				if name := connectorName.FindString(text); name != "" && text != "IsIcebergSink" { // a deprecated method
+				if name := connectorName.FindString(text); name != "" {
 					t.Errorf("%s names %s: have the plugin declare a capability instead", path, name)
 				}
 			}

@@ -26,7 +26,7 @@ const window = 30 * time.Second
 func New(ours prometheus.Gatherer, configOf func(connector string) map[string]string) prometheus.Gatherer {
 	return NewWithBeans(ours, func(connector string) Bean {
 		config := configOf(connector)
-		return BeanOf(plugins.CapabilitiesOf(nil, config), config)
+		return BeanOf(plugins.CapabilitiesOf(nil), config)
 	})
 }
 

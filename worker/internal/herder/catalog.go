@@ -123,7 +123,7 @@ func (c *catalog) currentConnector(ctx context.Context, name string) (topics.Con
 
 func (c *catalog) findReload(sink string) (_ reload, exists bool) {
 	loader, exists := c.configs.Get(loaderOf(sink))
-	return reload{sink, loader.Config}, exists && loader.Config[runtime.ReloadOfKey] == sink
+	return reload{sink, loader.Config}, exists && loader.Config[connectapi.RebuildOfKey] == sink
 }
 
 // isSourceOfReload reports whether a reload from a snapshot of a connector is under way.

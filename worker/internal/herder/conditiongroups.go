@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/conditionid"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -23,9 +23,9 @@ type shownCondition struct {
 // tasks are added up.
 func mergeConditions(connector string, tasks []topics.TaskStatus, stored []topics.StoredCondition) []shownCondition {
 	var all []shownCondition
-	indexes := map[legacy.Identity]int{}
+	indexes := map[conditionid.ID]int{}
 	find := func(c connectapi.Condition) (_ *shownCondition, isNew bool) {
-		id := legacy.IdentityOf(c)
+		id := conditionid.Of(c)
 		if i, isKnown := indexes[id]; isKnown {
 			return &all[i], false
 		}
@@ -65,7 +65,7 @@ func groupConditions(conditions []shownCondition) (groups [][]shownCondition) {
 	indexes := map[groupKey]int{}
 
 	for _, c := range conditions {
-		key := groupKey{code: c.Code, severity: c.Severity, text: legacy.IdentityOf(c.Condition).Text}
+		key := groupKey{code: c.Code, severity: c.Severity, text: conditionid.Of(c.Condition).Text}
 		if c.Subject == (connectapi.Subject{}) {
 			key.text = c.Message
 		}

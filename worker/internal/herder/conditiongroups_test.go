@@ -96,9 +96,9 @@ func TestAReloadFixesOnlyWhatItHasWrittenAnew(t *testing.T) {
 		"a change made meanwhile": {condition: laterChange, topics: "A,b"},
 	} {
 		r := reload{config: map[string]string{
-			"topics":                c.topics,
-			runtime.ReloadIDKey:     started.Format(reloadTimeLayout),
-			runtime.ReloadSourceKey: c.source,
+			"topics":                    c.topics,
+			connectapi.RebuildIDKey:     started.Format(reloadTimeLayout),
+			connectapi.RebuildSourceKey: c.source,
 		}}
 
 		if got := r.fixes(c.condition, []string{"A", "b"}, c.ofLoader); got != c.isFixed {

@@ -10,10 +10,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/conditionid"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
-	"github.com/penstockio/penstock/runtime/policy"
 	"github.com/penstockio/penstock/worker/topics"
 )
 
@@ -141,18 +140,14 @@ func (s *statusReader) isCapableOf(name string, config map[string]string, remedy
 	return true
 }
 
-// remedyForFailure returns the rebuild that the trace of a task advises, or "". An error has no typed remedy.
-func (s *statusReader) remedyForFailure(name string, config map[string]string, trace string) string {
-	if trace == "" {
+// remedyForFailure returns the rebuild that ends the failure of a task, or "" if its error names none or the connector is not
+// capable of it.
+func (s *statusReader) remedyForFailure(name string, config map[string]string, task int) string {
+	status, _ := s.statuses.Task(name, task)
+	if !isRebuild(status.RemedyAction) || !s.isCapableOf(name, config, &api.Remedy{Action: status.RemedyAction}) {
 		return ""
 	}
-
-	reason := policy.CutAtWord(trace, connectapi.MaxConditionBytes)
-	remedy := &api.Remedy{Action: string(legacy.Classify(reason, connectapi.SeverityError).Remedy.Action)}
-	if !isRebuild(remedy.Action) || !s.isCapableOf(name, config, remedy) {
-		return ""
-	}
-	return remedy.Action
+	return status.RemedyAction
 }
 
 func isRebuild(action string) bool {
@@ -162,7 +157,7 @@ func isRebuild(action string) bool {
 // describeCapabilities returns what a connector can do with a configuration.
 func (s *statusReader) describeCapabilities(config map[string]string) api.Capabilities {
 	can := s.catalog.Capabilities(config)
-	isLoader := config[runtime.ReloadIDKey] != ""
+	isLoader := config[connectapi.RebuildIDKey] != ""
 	described := api.Capabilities{
 		CanRebuild:    s.catalog.typeOf(config) == "sink" && can.CanRebuild.Holds(config) && !isLoader,
 		CanResync:     can.TakesSignals(),
@@ -191,11 +186,11 @@ func (s *statusReader) earlierWarnings(name string, tasks []api.TaskState) (text
 
 	var shown strings.Builder
 	for _, task := range tasks {
-		shown.WriteString(legacy.WithoutNumbers(task.Warning) + "\n")
+		shown.WriteString(conditionid.WithoutNumbers(task.Warning) + "\n")
 	}
 
 	for _, c := range stored {
-		if strings.Contains(shown.String(), legacy.WithoutNumbers(c.Message)) {
+		if strings.Contains(shown.String(), conditionid.WithoutNumbers(c.Message)) {
 			continue
 		}
 

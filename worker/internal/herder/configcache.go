@@ -81,7 +81,7 @@ func (c *catalog) factsOf(name string, config map[string]string) *configFacts {
 		}),
 		secrets: sync.OnceValue(func() *providers.Resolved { return providers.LiteralSecrets(config, keys) }),
 		masked:  sync.OnceValue(func() map[string]string { return providers.Mask(config, keys) }),
-		changes: sync.OnceValue(func() transform.Changes { return changesOf(plugins.CapabilitiesOf(class, config), config) }),
+		changes: sync.OnceValue(func() transform.Changes { return changesOf(plugins.CapabilitiesOf(class), config) }),
 	}
 	connectors := c.configs.Count()
 

@@ -13,7 +13,7 @@ import (
 
 // pipelineKindsOf returns the kinds of URLs by which a pipeline can name a class.
 func pipelineKindsOf(class *plugins.ConnectorClass) (kinds []api.PipelineKind) {
-	for _, endpoint := range plugins.CapabilitiesOf(class, nil).Endpoints {
+	for _, endpoint := range plugins.CapabilitiesOf(class).Endpoints {
 		kind := api.PipelineKind{Schemes: endpoint.Schemes, Example: endpoint.Example, Parts: []string{}, Needs: endpoint.Needs}
 		for _, part := range slices.Compact(slices.Sorted(slices.Values(endpoint.Parts()))) {
 			name, _, _ := strings.Cut(part, ".")

@@ -39,7 +39,7 @@ func TestASinkIsWarnedOfWhatItsSourceDoesNotSend(t *testing.T) {
 		{unwraps, unwraps, "adds no field"},
 		{unwraps, deletes + unwraps, "drops the tombstones"},
 	} {
-		can := plugins.CapabilitiesOf(nil, nil)
+		can := plugins.CapabilitiesOf(nil)
 		got := mismatch(can.Changes, changesOf(can, configOf(c.source)), can.DeletesOnTombstones, configOf(c.sink))
 
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {

@@ -100,7 +100,7 @@ func (l *pluginLister) PluginDetails(ctx context.Context) api.Page[api.PluginDet
 	}
 
 	for _, class := range l.runtime.Plugins().All() {
-		names, can := class.Names(), plugins.CapabilitiesOf(class, nil)
+		names, can := class.Names(), plugins.CapabilitiesOf(class)
 		var examples []string
 		for _, endpoint := range can.Endpoints {
 			examples = append(examples, cmp.Or(endpoint.Example, endpoint.Schemes[0]+"://"))

@@ -37,8 +37,8 @@ type reload struct {
 func loaderOf(sink string) string { return sink + "-reload" }
 
 func (r reload) loader() string   { return loaderOf(r.sink) }
-func (r reload) id() string       { return r.config[runtime.ReloadIDKey] }
-func (r reload) source() string   { return r.config[runtime.ReloadSourceKey] }
+func (r reload) id() string       { return r.config[connectapi.RebuildIDKey] }
+func (r reload) source() string   { return r.config[connectapi.RebuildSourceKey] }
 func (r reload) topics() []string { return strings.Split(r.config["topics"], ",") }
 
 // reloadTimeLayout is the form of the time with which the id of a reload begins.
@@ -131,7 +131,7 @@ func (b *rebuilder) planReload(ctx context.Context, name string, request api.Rel
 		return r, nil, errs.Errorf(errs.AlreadyExists, "Connector %s already exists: if a reload is under way, "+
 			"wait for it or cancel it", r.loader())
 	}
-	if sink.Config[runtime.ReloadIDKey] != "" {
+	if sink.Config[connectapi.RebuildIDKey] != "" {
 		return r, nil, errs.Errorf(errs.Invalid, "connector %s does a reload itself", name)
 	}
 
@@ -153,9 +153,9 @@ func (b *rebuilder) planReload(ctx context.Context, name string, request api.Rel
 	}
 
 	r.config["topics"] = strings.Join(chosen, ",")
-	r.config[runtime.ReloadIDKey] = time.Now().UTC().Format(reloadTimeLayout) + uuid.NewString()[:6]
-	r.config[runtime.ReloadForceKey] = strconv.FormatBool(request.Force)
-	r.config[runtime.ReloadOfKey] = name
+	r.config[connectapi.RebuildIDKey] = time.Now().UTC().Format(reloadTimeLayout) + uuid.NewString()[:6]
+	r.config[connectapi.RebuildForceKey] = strconv.FormatBool(request.Force)
+	r.config[connectapi.RebuildOfKey] = name
 	runtime.SetLoaderSkipping(r.config, request.SkipBadRecords)
 	if err := b.configurator.validate(ctx, r.config); err != nil || request.FromSnapshot == "" {
 		return r, nil, err
@@ -171,9 +171,9 @@ func (b *rebuilder) planReload(ctx context.Context, name string, request api.Rel
 			return r, nil, err
 		}
 	}
-	r.config[runtime.ReloadSourceKey] = request.FromSnapshot
+	r.config[connectapi.RebuildSourceKey] = request.FromSnapshot
 	if source, _ := b.configs.Get(r.source()); !changesOf(b.catalog.Capabilities(source.Config), source.Config).After(sink.Config).HasTombstones {
-		r.config[runtime.ReloadLacksDeletesKey] = "true"
+		r.config[connectapi.RebuildLacksDeletesKey] = "true"
 	}
 
 	signal, err := b.snapshotSignal(ctx, r)

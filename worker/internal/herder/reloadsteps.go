@@ -280,7 +280,7 @@ func (b *rebuilder) loaderProblem(r reload) string {
 // explainFailure returns why a task of the loader has failed. If a record is at fault, it adds what the user can do.
 func (r reload) explainFailure(trace string) string {
 	reason, _, isBadRecord := strings.Cut(trace, policy.ToleranceHint)
-	if !isBadRecord || r.config[runtime.ReloadSkipKey] == "true" {
+	if !isBadRecord || r.config[connectapi.RebuildSkipKey] == "true" {
 		return firstLine(trace)
 	}
 
@@ -416,7 +416,7 @@ func (r reload) fixes(c topics.StoredCondition, used []string, ofLoader []topics
 // settleDeadLetters marks the sink's dead letters as replayed, as far as the new target has their records or newer ones.
 // A replay would otherwise bring back rows that a snapshot has removed. The sink is stopped, so this must not take long.
 func (b *rebuilder) settleDeadLetters(ctx context.Context, r reload, sinkConfig map[string]string) {
-	mayLackRecords := r.config[runtime.ReloadSkipKey] == "true" || r.source() == "" && r.config[runtime.ReloadForceKey] == "true"
+	mayLackRecords := r.config[connectapi.RebuildSkipKey] == "true" || r.source() == "" && r.config[connectapi.RebuildForceKey] == "true"
 	if mayLackRecords || deadletter.TopicOf(sinkConfig) == "" {
 		return
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/internal/errs"
-	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
 	"github.com/penstockio/penstock/runtime/plugins"
@@ -39,7 +38,9 @@ func (s *statusReader) Status(name string) (api.StateInfo, error) {
 	s.hideSecrets(&info, connector)
 	explainSharedFailures(info.Tasks)
 	for i, task := range info.Tasks {
-		info.Tasks[i].RemedyAction = s.remedyForFailure(name, connector.Config, task.Trace)
+		if task.State == api.Failed {
+			info.Tasks[i].RemedyAction = s.remedyForFailure(name, connector.Config, task.ID)
+		}
 	}
 
 	ofConfig := append(s.configConditions(name, connector, status), s.mismatchConditions(name, connector.Config)...)
@@ -98,7 +99,7 @@ func (s *statusReader) states(name string, connector topics.Connector, status to
 			WaitingFor:      task.WaitingFor,
 			WaitingSince:    formatTime(task.WaitingSince),
 			Activity:        task.Activity,
-			Signals:         (*api.SignalOutcomes)(legacy.SignalsOf(task.Signals, task.Activity)),
+			Signals:         (*api.SignalOutcomes)(task.Signals),
 			Warning:         taskWarning(name, task.Status),
 			IsOutdated:      task.IsOutdated || isOutdated,
 		})

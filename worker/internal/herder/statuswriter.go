@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/legacy"
+	"github.com/penstockio/penstock/internal/conditionid"
 	"github.com/penstockio/penstock/internal/limits/shorten"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/runtime"
@@ -54,7 +54,7 @@ type statusWrite struct {
 	connector  string
 	task       int                   // or runtime.ConnectorUnit
 	topic      topics.ActiveTopic    // of writeActiveTopic
-	condition  legacy.Identity       // of writeCondition
+	condition  conditionid.ID        // of writeCondition
 	resolution connectapi.Resolution // of resolveConditions
 }
 
@@ -126,6 +126,7 @@ func (w *statusWriter) put(s runtime.Status) {
 		NextRestart:     s.NextRestart,
 		Failures:        s.Failures,
 		LastFailure:     s.LastFailure,
+		RemedyAction:    string(s.Remedy),
 		FailedRecord:    s.FailedRecord,
 		WaitingFor:      shortenForStatus(s.WaitingFor),
 		WaitingSince:    s.WaitingSince,
@@ -246,7 +247,7 @@ func (w *statusWriter) writeNewestTables(ctx context.Context, write statusWrite)
 func (w *statusWriter) putCondition(connector string, task int, c connectapi.Condition) {
 	content := &topics.Status{}
 	content.SetConditions([]connectapi.Condition{c})
-	w.enqueueLast(statusWrite{kind: writeCondition, connector: connector, task: task, condition: legacy.IdentityOf(c)}, content)
+	w.enqueueLast(statusWrite{kind: writeCondition, connector: connector, task: task, condition: conditionid.Of(c)}, content)
 }
 
 // resolve has stored conditions deleted.

@@ -48,16 +48,13 @@ func NewSession() *Session { return &Session{Format: TableFormat, Timeout: defau
 // Action does the work of a command. ctx ends when the user interrupts it.
 type Action func(ctx context.Context, args []string) error
 
-// ParentCommand returns a command that only holds others. It also answers to the plural of its name.
+// ParentCommand returns a command that only holds others.
 func ParentCommand(name, short string, children ...*cobra.Command) *cobra.Command {
 	command := &cobra.Command{
 		Use:   name,
 		Short: short,
 		Args:  cobra.NoArgs, // without this and RunE, a mistyped command would print the help and succeed
 		RunE:  func(command *cobra.Command, _ []string) error { return command.Help() },
-	}
-	if !strings.HasSuffix(name, "s") {
-		command.Aliases = []string{name + "s"}
 	}
 	command.AddCommand(children...)
 	return command

@@ -21,8 +21,8 @@ const maxListedSubjects = 10
 
 // listConditions returns a paragraph with the conditions of a connector, or "" if it has none.
 func listConditions(status api.StateInfo) string {
-	if len(status.Conditions) == 0 { // a worker of an earlier release has only warnings
-		return listWarnings(status, client.OneLine)
+	if len(status.Conditions) == 0 {
+		return ""
 	}
 
 	var text strings.Builder

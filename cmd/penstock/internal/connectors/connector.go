@@ -94,7 +94,7 @@ func (cc *connectorCommands) listConnectors(ctx context.Context, _ []string) err
 		if len(c.Warnings) > 0 {
 			problem = cmp.Or(problem, "see its warnings below")
 		}
-		t.Footer += listWarnings(status, client.Summary)
+		t.Footer += listWarnings(status)
 		shortClass := c.Class[strings.LastIndexByte(c.Class, '.')+1:]
 		t.Add(name, c.Type, shortClass, c.State, fmt.Sprintf("%d/%d", c.RunningTasks, c.Tasks), client.Summary(problem))
 	}

@@ -163,8 +163,8 @@ func statusTable(statuses []api.StateInfo) *client.Table {
 	return t
 }
 
-// listWarnings returns a paragraph with all warnings of a connector, or "" if it has none. toLine makes the line of each.
-func listWarnings(status api.StateInfo, toLine func(string) string) string {
+// listWarnings returns a paragraph with all warnings of a connector, or "" if it has none.
+func listWarnings(status api.StateInfo) string {
 	warnings := slices.Concat(TaskWarnings(status), status.Warnings)
 	if len(warnings) == 0 {
 		return ""
@@ -173,7 +173,7 @@ func listWarnings(status api.StateInfo, toLine func(string) string) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "\nWarnings for %s:\n", status.Name)
 	for _, warning := range warnings {
-		fmt.Fprintf(&text, "- %s\n", toLine(warning))
+		fmt.Fprintf(&text, "- %s\n", client.Summary(warning))
 	}
 	return text.String()
 }

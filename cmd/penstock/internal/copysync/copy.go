@@ -82,6 +82,7 @@ With --append or --upsert, the rows go into existing tables of a SQL database, i
 	o.reading.addTo(flags)
 	o.targets.AddAllowReplacedTo(command)
 	o.targets.Selection.AddTo(command)
+	o.targets.Selection.AddTableTo(command)
 	o.targets.Selection.AddColumnsTo(command)
 	s.Server.AddFlags(command, false)
 	command.SetFlagErrorFunc(adviseOnCopyFlag)

@@ -19,7 +19,6 @@ import (
 	"github.com/penstockio/penstock/cmd/penstock/internal/connectors"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/cmd/penstock/internal/pipelineclient"
-	"github.com/penstockio/penstock/internal/legacy"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
 )
@@ -94,7 +93,7 @@ func (d *doctor) checkWorker(ctx context.Context) {
 	if err == nil {
 		d.report("health", connectors.SeverityOK, "%s", health.Message)
 		for _, warning := range health.Warnings {
-			if !legacy.IsPipelineProblem(health.PipelineProblems, warning) { // checkPipelines asks the leader, which knows more
+			if !slices.Contains(health.PipelineProblems, warning) { // checkPipelines asks the leader, which knows more
 				d.report("health", connectors.SeverityWarn, "%s", warning)
 			}
 		}
@@ -196,7 +195,7 @@ func (d *doctor) readMetrics(ctx context.Context) (map[string]float64, error) {
 
 func (d *doctor) checkPipelines(ctx context.Context) {
 	statuses, err := d.Worker.Pipelines(ctx)
-	if err != nil && exit.CodeOf(err) != exit.NotFound { // an earlier release has none
+	if err != nil && exit.CodeOf(err) != exit.NotFound { // Kafka Connect has none
 		d.report("pipelines", connectors.SeverityWarn, "not checked: %v", err)
 	}
 

@@ -94,10 +94,13 @@ func (f *Selection) AddTo(command *cobra.Command) {
 	flags.Var(&f.Excluded, "exclude-tables", "leave out these tables")
 	flags.Var(&f.query, "query", "take the result of this `SELECT`, or of that in @FILE, as a table; with sync it needs --changes poll")
 	flags.Var(&f.name, "as", "`name` that the query or the only table gets in the targets")
+}
 
-	flags.Var(&f.Tables, "table", "")
-	flags.Var(&f.Excluded, "exclude-table", "")
-	flags.Lookup("table").Hidden, flags.Lookup("exclude-table").Hidden = true, true
+// AddTableTo adds --table, which is like --tables, except that it names the table of a single file. The help leaves it out,
+// since it has --tables and --as.
+func (f *Selection) AddTableTo(command *cobra.Command) {
+	command.Flags().Var(&f.Tables, "table", "")
+	command.Flags().Lookup("table").Hidden = true
 }
 
 // AddColumnsTo adds --columns to a command. penstock plan has another flag of that name.

@@ -172,7 +172,8 @@ func mismatchError(s *config.Settings, index string, mismatches []mapping.Mismat
 	}
 
 	text := fmt.Sprintf("the mapping of index %s can't hold the record exactly: %s.", index, strings.Join(problems, "; "))
-	if isMendedBySnapshot && !s.KeepsEachChange() {
+	advisesSnapshot := isMendedBySnapshot && !s.KeepsEachChange()
+	if advisesSnapshot {
 		text += fmt.Sprintf(" For the table of a database, run `%s`, which gives the index the new type. Otherwise:",
 			s.SnapshotReloadCommand())
 	}
@@ -187,5 +188,13 @@ func mismatchError(s *config.Settings, index string, mismatches []mapping.Mismat
 	default:
 		text += " The type changes when the index is rebuilt. " + s.RebuildAdvice()
 	}
-	return errors.New(text)
+
+	var remedy connectapi.Action
+	switch {
+	case needsRebuild && s.KeepsEachChange():
+		remedy = connectapi.ActionRebuild
+	case needsRebuild, advisesSnapshot:
+		remedy = connectapi.ActionRebuildFromSnapshot
+	}
+	return connectapi.WithRemedy(errors.New(text), remedy)
 }

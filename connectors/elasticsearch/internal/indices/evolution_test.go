@@ -21,3 +21,15 @@ func TestAChosenIntegerTypeCutsOffNoFractions(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestAMismatchNamesTheRebuildThatItAdvises(t *testing.T) {
+	row := connectapi.NewStruct("row").Field("f", connectapi.NewDecimal(2).MustBuild()).MustBuild()
+	fields := document.NewEncoder(row, document.Options{IsMapped: true}, document.Target{}).Fields
+	mismatches := mapping.FindMismatches(fields, "items", mapping.Mapping{"f": mapping.OfType("long")}, nil)
+
+	err := mismatchError(&config.Settings{}, "items", mismatches, nil)
+
+	if !strings.Contains(err.Error(), "--from-snapshot") || connectapi.RemedyOf(err) != connectapi.ActionRebuildFromSnapshot {
+		t.Errorf("the remedy is %q for: %v", connectapi.RemedyOf(err), err)
+	}
+}

@@ -73,9 +73,9 @@ func openSlot(ctx context.Context, cfg slotConfig, t connectapi.SourceContext) (
 	ctx, task.stopReports = context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
 		for n := 1; wait.Sleep(ctx, pollInterval); n++ {
-			warning, _ := os.ReadFile(cfg.Calls + ".warning") // the test writes it
+			activity, _ := os.ReadFile(cfg.Calls + ".activity") // the test writes it
 			t.Report("", map[string]float64{"reports": float64(n)})
-			t.ReportActivity(string(warning))
+			t.ReportActivity(string(activity))
 		}
 	}()
 	return task, cfg.note("open %d", task.sent)

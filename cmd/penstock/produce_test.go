@@ -1,4 +1,4 @@
-package cli
+package main
 
 import (
 	"encoding/binary"
@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/internal/format/textfile/textfiletest"
 )
 
@@ -65,11 +65,10 @@ func TestProducedLinesArriveInUTF8(t *testing.T) {
 // produceLines runs topic produce for the topic t, and returns its exit code and its stderr.
 func produceLines(cluster *kfake.Cluster, input, flags string) (int, string) {
 	var notes strings.Builder
-	root := &cobra.Command{Use: "penstock"}
-	root.AddCommand(Commands()...)
+	root := rootCommand()
 	root.SetArgs(strings.Fields("topic produce t --bootstrap-servers " + cluster.ListenAddrs()[0] + " " + flags))
 	root.SetIn(strings.NewReader(input))
 	root.SetOut(io.Discard)
 	root.SetErr(&notes)
-	return Execute(root), notes.String()
+	return client.Execute(root), notes.String()
 }

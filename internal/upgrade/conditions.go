@@ -1,21 +1,13 @@
-package legacy
+package upgrade
 
 import (
 	"regexp"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/conditionid"
 )
 
-// Unclassified is the code of a condition that has none of its own.
-const Unclassified = "unclassified"
-
-// The codes of texts of which only the advice is known.
-const (
-	needsRebuild         = "needs-rebuild"
-	needsSnapshotRebuild = "needs-rebuild-from-snapshot"
-)
-
-// knownText is a warning of a released plugin or worker. The named groups of its pattern are the subject.
+// knownText is a warning that was stored as text. The named groups of its pattern are the subject.
 type knownText struct {
 	pattern *regexp.Regexp
 	code    string
@@ -51,19 +43,22 @@ var knownTexts = []knownText{
 	known(`^index (?P<table>\S+) has lost documents`, "target-lost", rebuild),
 	known(`^index (?P<table>\S+) has missed a change`, "change-missed", rebuild),
 	known(`^index (?P<table>\S+) keeps old or deleted documents`, "changes-overtaken", fromSnapshot),
-	known(`^index (?P<table>\S+) cuts off fractions`, needsRebuild, rebuild),
-	known(`^index (?P<table>\S+) keeps the old values`, needsSnapshotRebuild, fromSnapshot),
-	known(`^records of topic (?P<topic>\S+) were dropped`, needsRebuild, rebuild),
-	known(`^topic (?P<topic>\S+) was deleted and created again`, needsSnapshotRebuild, fromSnapshot),
+	known(`^index (?P<table>\S+) cuts off fractions`, conditionid.NeedsRebuild, rebuild),
+	known(`^index (?P<table>\S+) keeps the old values`, conditionid.NeedsSnapshotRebuild, fromSnapshot),
+	known(`^records of topic (?P<topic>\S+) were dropped`, conditionid.NeedsRebuild, rebuild),
+	known(`^topic (?P<topic>\S+) was deleted and created again`, conditionid.NeedsSnapshotRebuild, fromSnapshot),
 
 	// Any text that advises a command.
-	known(`connector reload .*--from-snapshot`, needsSnapshotRebuild, fromSnapshot),
-	known(`connector reload `, needsRebuild, rebuild),
+	known(`connector reload .*--from-snapshot`, conditionid.NeedsSnapshotRebuild, fromSnapshot),
+	known(`connector reload `, conditionid.NeedsRebuild, rebuild),
 }
 
-// Classify returns the condition that a warning without a code stands for.
-func Classify(text string, severity connectapi.Severity) connectapi.Condition {
-	c := connectapi.Condition{Code: Unclassified, Severity: severity, Message: text}
+// ConditionFromText reads version 1 of a condition in the status topic, which has only a message. It returns the condition with
+// the code, the subject and the remedy that today's connectors report, so that they can replace and resolve it.
+//
+// The patterns match what c583956e and 3875fe76 have stored. They never see a message of today, and do not change with those.
+func ConditionFromText(text string, severity connectapi.Severity) connectapi.Condition {
+	c := connectapi.Condition{Code: conditionid.Unclassified, Severity: severity, Message: text}
 	for _, known := range knownTexts {
 		groups := known.pattern.FindStringSubmatch(text)
 		if groups == nil {

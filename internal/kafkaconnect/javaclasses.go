@@ -1,4 +1,4 @@
-package legacy
+package kafkaconnect
 
 // JavaClass is a connector class of Kafka Connect, for which a bundled connector stands in.
 type JavaClass struct {

@@ -1,4 +1,4 @@
-package cli
+package main
 
 import (
 	"encoding/pem"
@@ -10,8 +10,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-
-	"github.com/spf13/cobra"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/client"
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
@@ -29,13 +27,12 @@ func useEmptyHome(t *testing.T) {
 func expectExit(t *testing.T, want exit.Code, line string) {
 	t.Helper()
 	var output strings.Builder
-	root := &cobra.Command{Use: "penstock", SilenceUsage: true, SilenceErrors: true}
-	root.AddCommand(Commands()...)
+	root := rootCommand()
 	root.SetArgs(strings.Fields(line))
 	root.SetOut(&output)
 	root.SetErr(&output)
 
-	if got := Execute(root); got != int(want) {
+	if got := client.Execute(root); got != int(want) {
 		t.Fatalf("%s: exit code %d, want %d:\n%s", line, got, want, &output)
 	}
 }
@@ -76,7 +73,7 @@ func TestExitCodesWithoutAServer(t *testing.T) {
 		"connector list --url me:secret@host":        exit.Usage,
 		"topic list --url elsewhere:1":               exit.Usage,
 		"context use none":                           exit.NotFound,
-		"connectors list --url 127.0.0.1:1":          exit.Unreachable,
+		"connector list --url 127.0.0.1:1":           exit.Unreachable,
 		"topic list --bootstrap-servers 127.0.0.1:1": exit.Unreachable,
 		"doctor --url 127.0.0.1:1":                   exit.Finding,
 		"doctor --data-dir /no/such/folder":          exit.Finding,
