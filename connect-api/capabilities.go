@@ -22,10 +22,6 @@ type Capabilities struct {
 	// ranges, and a sink writes them, in the sessions of its OpenScanner. A pipeline does so if all its connectors can.
 	LoadsRanges bool `json:"loads_ranges,omitempty"`
 
-	// LoadsParts is true if a sink with LoadsRanges also takes ranges for tables that several servers share, and if those can
-	// have all options of a target. Package serve sets it.
-	LoadsParts bool `json:"loads_parts,omitempty"`
-
 	// ReadsPages is true if a source loads a table whose keys are scattered in a few large ranges, in the order of its
 	// pages. A pipeline's loads.max_range_time limits those.
 	ReadsPages bool `json:"reads_pages,omitempty"`
@@ -33,15 +29,9 @@ type Capabilities struct {
 	// OnlyPolls is true if a source has no change log, so that its pipelines need changes: poll.
 	OnlyPolls bool `json:"only_polls,omitempty"`
 
-	// KnowsOriginals is true if a source can send the values that no field holds in its server's own form, and if a sink can
-	// read such records, as all do that use package replica. A pipeline sends originals if all its connectors know them.
+	// KnowsOriginals is true if a source can send the values that no field holds in its server's own form. Its pipelines then
+	// send them. It means nothing for a sink, since all sinks of pipelines read such records.
 	KnowsOriginals bool `json:"originals,omitempty"`
-
-	// KnowsComparisons is true if the connector can take part in a pipeline that resyncs tables by comparison. Package serve sets it.
-	KnowsComparisons bool `json:"comparisons,omitempty"`
-
-	// NamesSettings is true if the connector's messages can use serve.SettingName. Package serve sets it.
-	NamesSettings bool `json:"names_settings,omitempty"`
 
 	// Resources are what the connector must not share with another one.
 	Resources []Resource `json:"resources,omitempty"`

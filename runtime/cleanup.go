@@ -35,7 +35,8 @@ func (o *sourceOperator) CleanUp(ctx context.Context, connector string, cfg map[
 		return fmt.Errorf("reading its offsets: %w", err)
 	}
 
-	process, err := o.startPlugin(ctx, class, cfg, o.pluginLog(connector, class, resolved))
+	// Delete is no part of the pipeline protocol. So a plugin that can no longer run its pipeline still drops its replication slot.
+	process, err := o.launchPlugin(ctx, class, cfg, o.pluginLog(connector, class, resolved))
 	if err != nil {
 		return err
 	}

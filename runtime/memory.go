@@ -54,8 +54,21 @@ func (e *environment) checkTransformMemory(cfg map[string]string) error {
 		"a quarter of %s: use fewer, or shorten their regular expressions", bytes>>20, limit>>20, budget.Key)
 }
 
-// startPlugin starts a plugin process, which is restricted and charged as the owner of a connector is. The caller stops it.
+// startPlugin starts a process of a connector's plugin. It refuses a connector of a pipeline whose plugin speaks another pipeline
+// protocol.
 func (e *environment) startPlugin(
+	ctx context.Context, class *plugins.ConnectorClass, cfg map[string]string, log *slog.Logger,
+) (*host.Process, error) {
+	if IsReplica(cfg) {
+		if err := class.CheckPipelineProtocol(); err != nil {
+			return nil, err
+		}
+	}
+	return e.launchPlugin(ctx, class, cfg, log)
+}
+
+// launchPlugin starts a plugin process, which is restricted and charged as the owner of a connector is. The caller stops it.
+func (e *environment) launchPlugin(
 	ctx context.Context, class *plugins.ConnectorClass, cfg map[string]string, log *slog.Logger,
 ) (*host.Process, error) {
 	owner := OwnerOf(cfg).User

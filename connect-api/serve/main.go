@@ -60,11 +60,6 @@ func definitionsOf(connectors []connectapi.Connector) ([]*connectapi.Definition,
 		if d.Config == nil {
 			d.Config, _ = connectapi.NewConfigDef()
 		}
-		if d.Capabilities != nil && len(d.Capabilities.Endpoints) > 0 {
-			d.Capabilities = new(*d.Capabilities) // the connector's own stay as they are
-			d.Capabilities.NamesSettings, d.Capabilities.LoadsParts = true, true
-			d.Capabilities.KnowsComparisons = true
-		}
 		definitions = append(definitions, d)
 	}
 	if len(definitions) == 0 {

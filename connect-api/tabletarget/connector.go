@@ -50,7 +50,6 @@ func (c Connector[Config]) Definition() (*connectapi.Definition, error) {
 	c.Capabilities = &connectapi.Capabilities{
 		Endpoints:      c.Endpoints,
 		LoadsRanges:    true,
-		KnowsOriginals: true,
 		NeedsWholeRows: !c.Traits.ReadsUnchanged,
 	}
 	for _, e := range c.Endpoints {

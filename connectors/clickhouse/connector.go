@@ -34,13 +34,12 @@ var capabilities = &connectapi.Capabilities{
 	URLSchemes: []string{"clickhouse+http", "clickhouse+https"},
 	Endpoints:  []connectapi.Endpoint{endpoint("http", "8123", "false"), endpoint("https", "8443", "true")},
 
-	LoadsRanges:    true,
-	RemovesRows:    true,
-	KnowsOriginals: true,
-	YieldsToJar:    true,
-	AppendsOnly:    "debeziumCDCEnabled!=true and replica.enabled!=true",
-	NeedsOrder:     connectapi.Always,
-	CopySettings:   map[string]string{"debeziumCDCEnabled": "true", "auto.create": "true", "auto.evolve": "true"},
+	LoadsRanges:  true,
+	RemovesRows:  true,
+	YieldsToJar:  true,
+	AppendsOnly:  "debeziumCDCEnabled!=true and replica.enabled!=true",
+	NeedsOrder:   connectapi.Always,
+	CopySettings: map[string]string{"debeziumCDCEnabled": "true", "auto.create": "true", "auto.evolve": "true"},
 
 	Removals: &connectapi.Removals{
 		AppliesDeletes: "debeziumCDCEnabled=true",

@@ -3,10 +3,9 @@ package elasticsearch
 import connectapi "github.com/penstockio/penstock/connect-api"
 
 var capabilities = &connectapi.Capabilities{
-	LoadsRanges:    true,
-	RemovesRows:    true,
-	KnowsOriginals: true,
-	IsSearchIndex:  true,
+	LoadsRanges:   true,
+	RemovesRows:   true,
+	IsSearchIndex: true,
 
 	URLSchemes: []string{"elasticsearch+http", "elasticsearch+https", "opensearch+http", "opensearch+https"},
 	Endpoints:  []connectapi.Endpoint{endpoint("http"), endpoint("https")},

@@ -70,11 +70,10 @@ var capabilities = &connectapi.Capabilities{
 		},
 	}}, buckets.URLs{SchemePrefix: "parquet+", LocationKey: "location"}.Endpoints()...),
 
-	AppendsOnly:    connectapi.Always,
-	Removals:       removals,
-	StoresOffsets:  "replica.enabled=true",
-	LoadsRanges:    true,
-	KnowsOriginals: true,
+	AppendsOnly:   connectapi.Always,
+	Removals:      removals,
+	StoresOffsets: "replica.enabled=true",
+	LoadsRanges:   true,
 
 	PaysForRequests: "location=s3://*|gs://*|azure://*",
 	WritesPerCommit: 3,

@@ -58,15 +58,14 @@ var Sink = connectapi.Sink[SinkConfig]{
 			{Pattern: `redis\.command`, Refused: "use redis.type"},
 		}),
 		Capabilities: &connectapi.Capabilities{
-			URLSchemes:     []string{"redis", "rediss", "valkey", "valkeys"},
-			Endpoints:      []connectapi.Endpoint{endpoint("", "redis", "valkey"), endpoint("true", "rediss", "valkeys")},
-			LoadsRanges:    true,
-			RemovesRows:    true,
-			KnowsOriginals: true,
-			YieldsToJar:    true,
-			AppendsOnly:    "redis.type=|stream and replica.enabled!=true",
-			NeedsOrder:     connectapi.Always,
-			CopySettings:   map[string]string{"redis.type": typeHash},
+			URLSchemes:   []string{"redis", "rediss", "valkey", "valkeys"},
+			Endpoints:    []connectapi.Endpoint{endpoint("", "redis", "valkey"), endpoint("true", "rediss", "valkeys")},
+			LoadsRanges:  true,
+			RemovesRows:  true,
+			YieldsToJar:  true,
+			AppendsOnly:  "redis.type=|stream and replica.enabled!=true",
+			NeedsOrder:   connectapi.Always,
+			CopySettings: map[string]string{"redis.type": typeHash},
 
 			Removals: &connectapi.Removals{
 				AppliesDeletes: "redis.type!=|stream and redis.keyspace=|*${topic}*", // other keys may share a fixed prefix

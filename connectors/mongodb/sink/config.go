@@ -80,7 +80,6 @@ var Sink = connectapi.Sink[Config]{
 			}),
 			LoadsRanges:         true,
 			RemovesRows:         true,
-			KnowsOriginals:      true,
 			YieldsToJar:         true,
 			NeedsOrder:          connectapi.Always,
 			DeletesOnTombstones: "delete.on.null.values=true and change.data.capture.handler=",

@@ -20,10 +20,9 @@ var capabilities = &connectapi.Capabilities{
 		},
 	},
 
-	LoadsRanges:    true,
-	RemovesRows:    true,
-	KnowsOriginals: true,
-	CutsOver:       true,
+	LoadsRanges: true,
+	RemovesRows: true,
+	CutsOver:    true,
 
 	AppendsOnly: "pk.mode!=record_key|record_value|record_header and " +
 		"primary.key.mode!=record_key|record_value|record_header",

@@ -31,12 +31,11 @@ var capabilities = &connectapi.Capabilities{
 		TableName:      connectapi.Derived{"{iceberg.tables}"},
 	},
 
-	AppendsOnly:    appends,
-	StoresOffsets:  connectapi.Always,
-	LoadsRanges:    true,
-	RemovesRows:    true,
-	TagsVersions:   true,
-	KnowsOriginals: true,
+	AppendsOnly:   appends,
+	StoresOffsets: connectapi.Always,
+	LoadsRanges:   true,
+	RemovesRows:   true,
+	TagsVersions:  true,
 
 	PaysForRequests:       "iceberg.catalog.type=rest or " + warehouseKey + "=s3://*|gs://*|azure://*",
 	CommitIntervalSetting: "iceberg.control.commit.interval-ms",

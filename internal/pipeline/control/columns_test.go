@@ -8,41 +8,31 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
 
-func TestColumnRulesNeedPluginsThatDeclareThem(t *testing.T) {
-	declared, err := connectapi.ConfigOf[struct {
-		Version string `connect:"replica.rules.version" doc:"Of a source."`
-		Names   string `connect:"replica.names" doc:"Of a sink."`
-		Schema  string `connect:"replica.schema" doc:"Of both."`
-	}]()
+func TestNewNamesAreRefusedWhereATargetNeedsThoseOfTheSource(t *testing.T) {
+	declared, err := connectapi.NewConfigDef(connectapi.ConfigKey{Name: streamspec.SchemaKey})
 	if err != nil {
 		t.Fatal(err)
 	}
-	oldSink := func(source, _ *plugins.ConnectorClass) { source.Config = declared }
-	oldSource := func(_, sink *plugins.ConnectorClass) { sink.Config = declared }
-	bothNew := func(source, sink *plugins.ConnectorClass) { source.Config, sink.Config = declared, declared }
+	withSchemas := func(source, sink *plugins.ConnectorClass) { source.Config, sink.Config = declared, declared }
 
 	for _, c := range []struct {
 		rule, target, top string
-		plugins           func(source, sink *plugins.ConnectorClass)
 		want              string
 	}{
-		{"columns: [a]", "", "", oldSource, "upgrade the plugin database"},
-		{"extract: {a: {from: b, path: c, type: int}}", "", "", oldSource, "upgrade the plugin database"},
-		{"rename: {a: b}", "", "", oldSink, "upgrade the plugin folder"},
-		{"", "names: lower", "", oldSink, "upgrade the plugin folder"},
-		{"", "names: lower", "", oldSource, "<nil>"},
-		{"columns: [a]", "schema: full", "", bothNew, "<nil>"},
-		{"rename: {a: b}", "schema: full", "", bothNew, "rename can't be used with the full schema"},
-		{"", "schema: full, names: lower", "", bothNew, "names can't be used with the full schema"},
-		{"rename: {a: b}", "", "way_back: true", bothNew, "rename can't be used on the way back"},
+		{"", "names: lower", "", "<nil>"},
+		{"columns: [a]", "schema: full", "", "<nil>"},
+		{"rename: {a: b}", "schema: full", "", "rename can't be used with the full schema"},
+		{"", "schema: full, names: lower", "", "names can't be used with the full schema"},
+		{"rename: {a: b}", "", "way_back: true", "rename can't be used on the way back"},
 	} {
 		const file = `{name: shop, source: {url: "db://db/shop"}, tables: [{match: t, %s}], targets: {t: {url: "files:///t", %s}}, %s}`
-		if _, err := compile(t, fmt.Sprintf(file, c.rule, c.target, c.top), c.plugins); !strings.Contains(fmt.Sprint(err), c.want) {
+		if _, err := compile(t, fmt.Sprintf(file, c.rule, c.target, c.top), withSchemas); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s %s %s gives %v, want %s", c.rule, c.target, c.top, err, c.want)
 		}
 	}

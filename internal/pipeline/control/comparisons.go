@@ -2,9 +2,6 @@ package control
 
 import (
 	"cmp"
-	"fmt"
-	"maps"
-	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
@@ -35,12 +32,6 @@ func WhyOnlyLoads(file api.Pipeline, target string, configs map[string]map[strin
 		return "the pipeline has several sources"
 	case kind.Reading != pipelinefile.FromLog:
 		return "the pipeline reads no binlog or WAL"
-	}
-
-	for _, name := range slices.Sorted(maps.Keys(withoutFollowers(configs))) {
-		if can := capabilitiesOf(configs[name]); can == nil || !can.KnowsComparisons {
-			return fmt.Sprintf("the plugin %s is of an earlier release", configs[name]["connector.class"])
-		}
 	}
 	return whyBlocks(file, configs, capabilitiesOf)
 }

@@ -16,7 +16,6 @@ func TestTheWorkerNamesEachReasonForLoads(t *testing.T) {
 	for name, c := range map[string]struct {
 		file   api.Pipeline
 		target api.PipelineTarget
-		old    string // the plugin of an earlier release
 		want   string
 	}{
 		"a mirror":           {},
@@ -28,8 +27,6 @@ func TestTheWorkerNamesEachReasonForLoads(t *testing.T) {
 		"a way back":         {file: api.Pipeline{IsWayBack: true}, want: comparisons.WhyTransactions},
 		"the full schema":    {target: api.PipelineTarget{Schema: streamspec.FullSchema}, want: comparisons.WhyFullSchema},
 		"polling":            {file: api.Pipeline{Source: api.PipelineSource{Changes: "poll"}}, want: "the pipeline reads no binlog or WAL"},
-		"an earlier source":  {old: "mysql", want: "the plugin mysql is of an earlier release"},
-		"an earlier sink":    {old: "jdbc", want: "the plugin jdbc is of an earlier release"},
 		"loads through topics": {
 			file: api.Pipeline{Topics: "debezium"},
 			want: "with topics: debezium, all rows have to pass through topics",
@@ -38,8 +35,8 @@ func TestTheWorkerNamesEachReasonForLoads(t *testing.T) {
 		c.file.Targets = map[string]api.PipelineTarget{"copy": c.target}
 		configs := map[string]map[string]string{"p.source": {"connector.class": "mysql"}, "p.other": {"connector.class": "jdbc"}}
 
-		got := WhyOnlyLoads(c.file, "copy", configs, func(config map[string]string) *connectapi.Capabilities {
-			return &connectapi.Capabilities{LoadsRanges: true, KnowsComparisons: config["connector.class"] != c.old}
+		got := WhyOnlyLoads(c.file, "copy", configs, func(map[string]string) *connectapi.Capabilities {
+			return &connectapi.Capabilities{LoadsRanges: true}
 		})
 
 		if got != c.want {

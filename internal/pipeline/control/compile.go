@@ -87,6 +87,10 @@ var ErrUnknownScheme = errors.New("no installed plugin takes this kind of URL")
 // table of features refuses the file, the error has [features.Findings].
 func Compile(in Input) (map[string]map[string]string, error) {
 	configs := map[string]map[string]string{}
+	if err := in.checkProtocols(); err != nil {
+		return configs, err
+	}
+
 	problems := []error{in.Check(), in.compileSources(configs)}
 	for _, target := range in.Targets {
 		config, err := in.compileTarget(target)
@@ -102,10 +106,22 @@ func Compile(in Input) (map[string]map[string]string, error) {
 		config, err := in.compileSourceConnector()
 		configs[pipelinefile.SourceConnectorName], problems = config, append(problems, err)
 	}
-	if err := errors.Join(problems...); err != nil {
-		return configs, err
+	return configs, errors.Join(problems...)
+}
+
+// checkProtocols refuses the plugins that speak another pipeline protocol. It comes first, since what such a plugin declares
+// would only lead to misleading errors. A follower is a plain connector, and so is source.connector, which is no part.
+func (in Input) checkProtocols() error {
+	var problems []error
+	for _, part := range slices.Concat(in.Sources, in.Targets) {
+		if part.Class == nil || pipelinefile.HasFollower(part.Target) {
+			continue
+		}
+		if err := part.Class.CheckPipelineProtocol(); err != nil {
+			problems = append(problems, fmt.Errorf("%s: %w", part.Path, err))
+		}
 	}
-	return configs, in.checkWaitingChanges(configs)
+	return errors.Join(problems...)
 }
 
 // compileSources adds the configuration of each server, up to the first that has an error.
@@ -216,6 +232,11 @@ func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
 		return nil, fmt.Errorf("%s.url: %w", sink.Path, err)
 	}
 
+	var predecessors []string
+	for _, id := range in.Predecessors {
+		predecessors = append(predecessors, ownerOf(in.File.Name, id, name))
+	}
+
 	fixed := in.commonSettings(name, sink.Class)
 	maps.Copy(fixed, map[string]string{
 		"topics":                     "",
@@ -229,17 +250,9 @@ func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
 		TargetKey:                    name,
 		TablesKey:                    strings.Join(target.Tables, ","),
 		ApprovedKey:                  in.Approved[name],
+		streamformat.ClaimKey:        in.Claims[name],
+		predecessorsKey:              strings.Join(predecessors, ","),
 	})
-	if sink.HasSetting(streamformat.ClaimKey) {
-		fixed[streamformat.ClaimKey] = in.Claims[name]
-	}
-	if sink.HasSetting(predecessorsKey) {
-		var owners []string
-		for _, id := range in.Predecessors {
-			owners = append(owners, ownerOf(in.File.Name, id, name))
-		}
-		fixed[predecessorsKey] = strings.Join(owners, ",")
-	}
 	if step := in.File.Copy.Step; step != "" {
 		fixed[copies.Key] = step
 	}
@@ -256,7 +269,7 @@ func (in Input) compileTarget(sink *features.Part) (map[string]string, error) {
 	in.addPastValues(fixed, sink)
 	in.addLayouts(fixed, sink)
 	in.addFreshness(fixed, sink)
-	if sink.Can().IsSearchIndex && sink.HasSetting(streamspec.LeaveOutKey) && features.ResolveFile(in.File).Require(features.Verify) == nil {
+	if sink.Can().IsSearchIndex && features.ResolveFile(in.File).Require(features.Verify) == nil {
 		fixed[streamspec.LeaveOutKey] = "true" // the source can then send a row again by its key
 	}
 

@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/pipeline/features"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/settingname"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime/plugins"
 )
@@ -35,6 +36,7 @@ func compile(
 	source, sink := &plugins.ConnectorClass{}, &plugins.ConnectorClass{}
 	source.Name, source.Config, sink.Name, sink.Sink = "database", &connectapi.ConfigDef{}, "folder", true
 	sink.Config = &connectapi.ConfigDef{}
+	source.PipelineProtocol, sink.PipelineProtocol = plugins.PipelineProtocol, plugins.PipelineProtocol
 	source.Capabilities = &connectapi.Capabilities{
 		Changes: &connectapi.ChangeStream{TopicPrefix: connectapi.Derived{"{prefix|older}"}, SignalTopic: connectapi.Derived{"{prefix}-signal"}},
 		Endpoints: []connectapi.Endpoint{{Schemes: []string{"db"}, Needs: []string{"host", "database"}, Settings: map[string]string{
@@ -55,8 +57,40 @@ func compile(
 	})
 }
 
+func TestAPluginOfAnotherPipelineProtocolIsRefused(t *testing.T) {
+	for want, change := range map[string]func(source, sink *plugins.ConnectorClass){
+		"source: the plugin database () names no version":      func(source, _ *plugins.ConnectorClass) { source.PipelineProtocol = 0 },
+		"targets.lake: the plugin folder () speaks version 99": func(_, sink *plugins.ConnectorClass) { sink.PipelineProtocol = 99 },
+	} {
+		_, err := compile(t, file, change)
+
+		if got := fmt.Sprint(err); !strings.HasPrefix(got, want) || !strings.Contains(got, "rebuild the plugin") {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func TestAPlainConnectorOfAPipelineNeedsNoPipelineProtocol(t *testing.T) {
+	webhook := &plugins.ConnectorClass{}
+	webhook.Sink = true
+	webhook.Capabilities = &connectapi.Capabilities{Endpoints: []connectapi.Endpoint{{Schemes: []string{"webhook+https"}}}}
+	p, err := pipelinefile.Parse([]byte(`{name: shop, source: {connector: {connector.class: old}},
+		targets: {hook: {url: "webhook+https://hooks.example/a"}, sink: {connector: {connector.class: old}}}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	in := Input{Pipeline: features.Resolve(p, []*plugins.ConnectorClass{webhook})}
+
+	if err := in.checkProtocols(); err != nil || in.Targets[0].Class != webhook {
+		t.Errorf("the plugin of the webhook is %v: %v", in.Targets[0].Class, err)
+	}
+}
+
 func TestAFileBecomesASourceAndSinks(t *testing.T) {
 	got, err := compile(t, file)
+	for _, config := range got {
+		delete(config, settingname.Key) // see TestAConnectorGetsTheNamesOfItsSettingsAndKeepsItsMessages
+	}
 
 	want := map[string]map[string]string{
 		"source": {
@@ -95,7 +129,6 @@ func TestNothingInAFileIsIgnored(t *testing.T) {
 		{"replica_identity: auto", "auth: aws-iam", "source.auth: aws-iam is not supported by a source with db://"},
 		{"mode: history, tables: [a, b], adopt: true, tasks: 2", "consistency: transactional", "consistency: transactional is not supported"},
 		{"mode: history", "schema: full", "targets.lake.schema: full is not supported by a target with files://"},
-		{"schema_changes: pause", "mask_secret: ${env:SECRET}", "mask_secret is not supported by a source with db://"},
 		{"schema_changes: pause", "topics: debezium", "topics is not supported by a source with db://"},
 	} {
 		if _, err := compile(t, strings.Replace(file, c[0], c[1], 1)); !strings.Contains(fmt.Sprint(err), c[2]) {

@@ -18,7 +18,7 @@ func (in Input) addFreshness(fixed map[string]string, sink *features.Part) {
 		fixed[streamspec.FreshnessKey] = strconv.FormatInt(freshness.Milliseconds(), 10)
 	}
 
-	if sink.HasSetting(streamspec.FreshnessKey) && sink.HasSetting(streamspec.FreshnessRulesKey) {
+	if sink.HasSetting(streamspec.FreshnessKey) {
 		hasFreshness := func(r api.TableRule) bool { return r.Freshness != "" }
 		fixed[streamspec.FreshnessRulesKey] = encodeForSink(in.File.Tables, hasFreshness, func(match string, r api.TableRule) any {
 			freshness, _ := pipelinefile.ParseFreshness(r.Freshness) // 0 if it is left out

@@ -47,7 +47,6 @@ func inputWithURL(t *testing.T) Input {
 
 func TestAConnectorGetsTheNamesOfItsSettingsAndKeepsItsMessages(t *testing.T) {
 	in, config := inputWithURL(t), map[string]string{}
-	in.Classes[0].Capabilities.NamesSettings = true
 
 	in.addSettingNames(map[string]map[string]string{"copy": config})
 

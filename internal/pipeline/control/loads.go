@@ -33,7 +33,7 @@ func whyBlocks(file api.Pipeline, configs map[string]map[string]string, capabili
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(withoutFollowers(configs))) {
-		if can := capabilitiesOf(configs[name]); can == nil || !can.LoadsRanges || kind.HasServers && !can.LoadsParts {
+		if can := capabilitiesOf(configs[name]); can == nil || !can.LoadsRanges {
 			return fmt.Sprintf("the plugin %s can't load tables in ranges", configs[name]["connector.class"])
 		}
 	}
@@ -56,16 +56,12 @@ func WithLoads(file api.Pipeline, source map[string]string, all map[string]map[s
 	return source
 }
 
-// WithOriginals returns the configuration of a pipeline's source, which sends originals if the plugins of all its connectors
-// know them.
-func WithOriginals(source map[string]string, all map[string]map[string]string, capabilitiesOf CapabilitiesFunc) map[string]string {
+// WithOriginals returns the configuration of a pipeline's source, which sends originals if its plugin can. All sinks read them.
+func WithOriginals(source map[string]string, capabilitiesOf CapabilitiesFunc) map[string]string {
 	source = maps.Clone(source)
-	source[streamspec.OriginalsKey] = "true"
-
-	for _, config := range withoutFollowers(all) {
-		if can := capabilitiesOf(config); can == nil || !can.KnowsOriginals {
-			delete(source, streamspec.OriginalsKey)
-		}
+	delete(source, streamspec.OriginalsKey)
+	if can := capabilitiesOf(source); can != nil && can.KnowsOriginals {
+		source[streamspec.OriginalsKey] = "true"
 	}
 	return source
 }

@@ -82,7 +82,7 @@ func (in Input) addSettingNames(configs map[string]map[string]string) {
 		if !in.HasServers {
 			name, _, _ = strings.Cut(name, ".") // a follower has the names of its target
 		}
-		if part, isFound := findPart(in.File, name, in.Classes); isFound && config != nil && part.class.Capabilities.NamesSettings {
+		if part, isFound := findPart(in.File, name, in.Classes); isFound && config != nil {
 			config[settingname.Key] = part.names.String()
 		}
 	}

@@ -75,10 +75,9 @@ func HasOlderRules(before, after api.Pipeline, source map[string]string) bool {
 	return is != nil && (was == nil || was.ID != is.ID || source[streamspec.HidingIDKey] != "")
 }
 
-// hiding returns what the sinks have to hide in older records. It returns nil if there are none, or if the source's plugin can't
-// tell its records from them.
+// hiding returns what the sinks have to hide in older records. It returns nil if there are none.
 func (in Input) hiding() *streamspec.Hiding {
-	if !in.HasOlderRules || !in.Sources[0].HasSetting(streamspec.HidingIDKey) {
+	if !in.HasOlderRules {
 		return nil
 	}
 
@@ -150,13 +149,8 @@ func (in Input) addPastValues(fixed map[string]string, sink *features.Part) {
 	}
 }
 
-// addWaitingRules adds what a user has decided about waiting changes to the settings of a target's sink, if that has
-// such settings.
+// addWaitingRules adds what a user has decided about waiting changes to the settings of a target's sink.
 func (in Input) addWaitingRules(fixed map[string]string, sink *features.Part) {
-	if !sink.HasSetting(streamspec.HidingKey) {
-		return
-	}
-
 	fixed[streamspec.SkippedKey], fixed[streamspec.HidingKey] = in.Skipped[sink.Name], encodeHiding(in.hiding())
 
 	// An adoption needs the rules too. Without an ID they take no record for an older one.
@@ -202,22 +196,6 @@ func NeedsValidation(stored, next map[string]string) bool {
 		delete(next, key)
 	}
 	return !maps.Equal(stored, next)
-}
-
-// checkWaitingChanges returns an error if a target would get newly hidden columns with its waiting changes, since its plugin or
-// that of the source can't leave them out.
-func (in Input) checkWaitingChanges(configs map[string]map[string]string) error {
-	if !HasOlderRules(in.StoredFile, in.File, nil) {
-		return nil
-	}
-
-	for _, name := range pipelinefile.TargetNames(in.StoredFile) {
-		if config := configs[name]; config != nil && config[streamspec.HidingKey] == "" {
-			return fmt.Errorf("targets.%s would get the columns that the rules now hide with its waiting changes, since its plugin "+
-				"or that of the source can't leave them out. Upgrade those plugins, or create a new pipeline", name)
-		}
-	}
-	return nil
 }
 
 // WithSkips returns the configuration of a sink that gives up further records. It keeps the earlier skips that are ahead of the

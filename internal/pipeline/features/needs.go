@@ -4,10 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
@@ -30,7 +28,7 @@ type need struct {
 	isMet    func(*Pipeline, *Part) bool
 	ofPlugin bool // isMet asks the part's plugin
 
-	// These make the message for a part that lacks it. {part} and {plugin} stand for that part and for its plugin.
+	// These make the message for a part that lacks it. {part} stands for that part.
 	cause   string // it follows the name of the feature
 	instead string // what else the user can do than to remove the key; it may be empty
 }
@@ -82,7 +80,6 @@ func plugin(s side, declares func(*Part) bool) need {
 		isMet:    func(_ *Pipeline, part *Part) bool { return declares(part) },
 		ofPlugin: true,
 		cause:    "is not supported by {part}",
-		instead:  "upgrade the plugin {plugin} if it is an old one",
 	}
 }
 
@@ -94,7 +91,7 @@ func setting(s side, keys ...string) need {
 // someTarget is the need for at least one target whose plugin declares something.
 func someTarget(what string, declares func(*Part) bool) need {
 	n := plugin(ofSomeTarget, declares)
-	n.cause, n.instead = "needs "+what, ""
+	n.cause = "needs " + what
 	return n
 }
 
@@ -139,13 +136,6 @@ var (
 	}
 )
 
-// longFreshness keeps a freshness that is close to the limit of the lag from the plugins that do not report their interval. Their
-// tables would count as behind.
-var longFreshness = plugin(ofTarget, func(t *Part) bool {
-	freshness, _ := pipelinefile.ParseFreshness(t.Target.Freshness) // 0 for auto
-	return freshness <= api.MaxHealthyLag-time.Minute || t.HasSetting(streamspec.FreshnessRulesKey)
-}).or("choose at most 4m, or upgrade the plugin {plugin}")
-
 func hasCursor(r api.TableRule) bool { return r.Cursor != "" }
 
 func (p *Pipeline) loadsRanges() bool {
@@ -163,15 +153,6 @@ func HasSyncedAt(t api.PipelineTarget) bool {
 // keep their rows in its order, so their loads pass through topics.
 func StampsSharedTables(file api.Pipeline) bool {
 	return pipelinefile.HasServers(file) && slices.ContainsFunc(slices.Collect(maps.Values(file.Targets)), HasSyncedAt)
-}
-
-// partOptions is needed by the options that earlier plugins only have for tables with one source.
-var partOptions = need{
-	side:     ofTarget,
-	isMet:    func(p *Pipeline, t *Part) bool { return !p.HasServers || t.Can().LoadsParts },
-	ofPlugin: true,
-	cause:    "is not supported by {part} with several servers",
-	instead:  "upgrade the plugin {plugin}",
 }
 
 // These are needed from targets.
@@ -203,12 +184,6 @@ var (
 
 // These are needed by the keys that choose and name columns.
 var (
-	// A sink has to know the rules too, since it hides columns in waiting changes, and finds those of partition_by.
-	columnRules = []need{forward, setting(ofSource, streamspec.RulesVersionKey), newNames}
-
-	// The worker writes change events itself.
-	newNames = plugin(ofTarget, func(t *Part) bool { return !keepsReplicas(t.Target) || t.HasSetting(namestyle.Key) })
-
 	forward = need{
 		isMet: func(p *Pipeline, _ *Part) bool { return !p.File.IsWayBack },
 		cause: "can't be used on the way back, whose tables must keep their columns",

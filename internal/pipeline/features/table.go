@@ -79,9 +79,7 @@ var (
 	}
 	Forget = &Feature{
 		Name: "penstock pipeline forget", Page: "pipelines/erasure.md", isCommand: true,
-		needs: []need{
-			pipeline, tables.or("remove past rows with keep"), partOptions,
-		},
+		needs: []need{pipeline, tables.or("remove past rows with keep")},
 		wants: []need{removals}, // its report names the other targets
 	}
 	Versions = &Feature{
@@ -116,7 +114,6 @@ var All = []*Feature{
 			tables.or("use penstock sync"),
 			setting(ofSource, pollspec.Key, copies.Key),
 			replicas.or("use penstock sync"),
-			setting(ofTarget, copies.Key),
 		},
 	},
 	{Name: "exported files", in: targetsThat(isExport), needs: []need{setting(ofTarget, copies.ExportKey)}},
@@ -166,22 +163,15 @@ var All = []*Feature{
 	},
 
 	// What becomes of the rows.
-	{Name: "mask_secret", in: topKey("mask_secret"), needs: []need{setting(ofSource, streamspec.SecretCheckKey)}},
-	{Name: "columns", Page: "pipelines/columns.md", in: ruleKey("columns"), flag: "--columns", needs: columnRules},
-	{Name: "rename", Page: "pipelines/columns.md", in: ruleKey("rename"), needs: append([]need{onlyRows}, columnRules...)},
-	{Name: "extract", Page: "pipelines/columns.md", in: ruleKey("extract"), needs: columnRules},
-	{Name: "names", Page: "pipelines/columns.md", in: targetKey("names"), needs: []need{forward, onlyRows, newNames}},
+	{Name: "columns", Page: "pipelines/columns.md", in: ruleKey("columns"), flag: "--columns", needs: []need{forward}},
+	{Name: "rename", Page: "pipelines/columns.md", in: ruleKey("rename"), needs: []need{onlyRows, forward}},
+	{Name: "extract", Page: "pipelines/columns.md", in: ruleKey("extract"), needs: []need{forward}},
+	{Name: "names", Page: "pipelines/columns.md", in: targetKey("names"), needs: []need{forward, onlyRows}},
 	{
 		Name: "documents", Page: "pipelines/documents.md", in: topKey("documents"),
 		needs: []need{
 			oneServer("documents have no column _shard"), log, setting(ofSource, streamspec.DocumentsKey), relationalRows,
 		},
-	},
-	{
-		Name: "documents.aggregates", in: aggregateKeys.when(func(p *Pipeline, _ *Part) bool {
-			return len(p.Sources) == 1 && p.Sources[0].HasSetting(streamspec.DocumentsKey) // else the row above refuses them
-		}),
-		needs: []need{setting(ofSource, streamspec.DocumentsVersionKey)},
 	},
 	{
 		Name: "models", Page: "pipelines/embeddings.md", in: topKey("models"),
@@ -203,8 +193,8 @@ var All = []*Feature{
 	},
 	{
 		Name: "tables.freshness", Page: "pipelines/layouts.md", in: ruleKey("freshness"),
-		wants: []need{someTarget("a target that writes files, with a plugin that knows the key", func(t *Part) bool {
-			return t.HasSetting(streamspec.FreshnessKey) && t.HasSetting(streamspec.FreshnessRulesKey)
+		wants: []need{someTarget("a target that writes files", func(t *Part) bool {
+			return t.HasSetting(streamspec.FreshnessKey)
 		})},
 	},
 	{
@@ -262,38 +252,33 @@ var All = []*Feature{
 	},
 	{
 		Name: "types", Page: "pipelines/column-types.md", in: targetKey("types"),
-		needs: []need{replicas, partOptions, setting(ofTarget, tablestream.TypesKey)},
+		needs: []need{replicas, setting(ofTarget, tablestream.TypesKey)},
 	},
 	{
 		Name: "freshness", Page: "pipelines/layouts.md", in: targetKey("freshness"),
-		needs: []need{replicas, setting(ofTarget, streamspec.FreshnessKey), longFreshness}, wants: []need{pipeline},
+		needs: []need{replicas, setting(ofTarget, streamspec.FreshnessKey)}, wants: []need{pipeline},
 	},
 	{
 		Name: "freshness: auto", Page: "pipelines/layouts.md", in: targetKey("freshness: auto"),
-		needs: []need{replicas, setting(ofTarget, streamspec.FreshnessKey), setting(ofTarget, streamspec.WriteBudgetKey)},
+		needs: []need{replicas, setting(ofTarget, streamspec.FreshnessKey)},
 	},
 	{Name: "resyncs", Page: "pipelines/resyncs.md", in: targetKey("resyncs"), needs: []need{replicas}, wants: []need{pipeline}},
 	{
 		Name: "synced_at", Page: "pipelines/dbt.md", in: targetKey("synced_at"),
-		needs: []need{
-			replicas, partOptions, setting(ofTarget, SyncedAtKey),
-		},
+		needs: []need{replicas},
 		wants: []need{ownColumns},
 	},
 	{
 		Name: "keep", Page: "pipelines/erasure.md", in: targetKey("keep"),
-		needs: []need{
-			replicas, pipeline, partOptions,
-			removals, setting(ofTarget, SyncedAtKey),
-		},
+		needs: []need{replicas, pipeline, removals},
 	},
 	{
 		Name: "past_values", Page: "pipelines/hidden-columns.md", in: targetKey("past_values"),
-		needs: []need{replicas, setting(ofTarget, streamspec.PastValuesKey)},
+		needs: []need{replicas},
 	},
 	{
 		Name: "allow_replaced", Page: "pipelines/original-values.md", in: targetKey("allow_replaced"),
-		needs: []need{replicas, setting(ofTarget, streamspec.AllowReplacedKey)},
+		needs: []need{replicas},
 	},
 	{Name: "ssh", Page: "sources/private-databases.md", in: targetKey("ssh"), needs: []need{replicas, setting(ofTarget, "ssh.host")}},
 	{Name: "auth", Page: "sources/private-databases.md", in: targetKey("auth: aws-iam"), needs: []need{replicas, setting(ofTarget, "auth")}},

@@ -3,13 +3,10 @@ package features
 import (
 	"errors"
 	"slices"
-	"strings"
 	"testing"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
 	"github.com/penstockio/penstock/rest/api"
-	"github.com/penstockio/penstock/runtime/plugins"
 )
 
 func parse(t *testing.T, text string) api.Pipeline {
@@ -68,53 +65,5 @@ func TestANewKindOfSourceHasNoFeatureThatItDoesNotDeclare(t *testing.T) {
 	}
 	if p.Check() == nil { // which also looks up the key of each row
 		t.Error("documents are not refused")
-	}
-}
-
-func TestAReleasedPluginGetsNoFreshnessThatWouldCountAsLag(t *testing.T) {
-	settings, err := connectapi.ConfigOf[struct {
-		Freshness string `connect:"replica.freshness.ms,default=" doc:"Freshness."`
-	}]()
-	if err != nil {
-		t.Fatal(err)
-	}
-	released := &plugins.ConnectorClass{}
-	released.Name, released.Sink, released.Config = "lake", true, settings
-	released.Capabilities = &connectapi.Capabilities{Endpoints: []connectapi.Endpoint{{Schemes: []string{"files"}}}}
-
-	for freshness, want := range map[string]bool{"4m": true, "5m": false} {
-		file := parse(t, `{name: p, source: {url: "mysql://a/b"}, targets: {t: {url: "files:///d", freshness: `+freshness+`}}}`)
-		p := Resolve(file, []*plugins.ConnectorClass{released})
-
-		if got := longFreshness.isMet(p, p.Targets[0]); got != want {
-			t.Errorf("a freshness of %s is accepted: %t", freshness, got)
-		}
-	}
-}
-
-func TestAReleasedSourcePluginIsRefusedOnlyForAggregates(t *testing.T) {
-	settings, err := connectapi.ConfigOf[struct {
-		Documents string `connect:"replica.documents,default=" doc:"Documents."`
-	}]()
-	if err != nil {
-		t.Fatal(err)
-	}
-	released := &plugins.ConnectorClass{}
-	released.Name, released.Config = "mysql", settings
-	released.Capabilities = &connectapi.Capabilities{Changes: &connectapi.ChangeStream{SendsRows: "true"}}
-
-	for field, want := range map[string]bool{"{table: c}": false, "{table: c, count: true}": true, "{table: c, list: x}": true} {
-		p := Resolve(parse(t, `{name: p, source: {url: "mysql://a/b"}, targets: {t: {url: "sqlite:///d"}},
-			documents: {d: {root: a, embed: {b: {table: b, embed: {n: `+field+`}}}}}}`), nil)
-		p.Sources[0].Class = released
-
-		refusals, _ := errors.AsType[Findings](p.Check())
-
-		isRefused := slices.ContainsFunc(refusals, func(f Finding) bool {
-			return strings.HasPrefix(f.Path, "documents.d.embed.b.embed.n.") && strings.Contains(f.Remedy, "upgrade the plugin mysql")
-		})
-		if isRefused != want || len(refusals) > 1 || !want && len(refusals) > 0 {
-			t.Errorf("%s has the refusals %v", field, refusals)
-		}
 	}
 }

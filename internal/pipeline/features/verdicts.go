@@ -116,12 +116,6 @@ func (p *Pipeline) firstUnmet(needs []need, owner *Part, isKnown func(*Part) boo
 }
 
 func (f *Feature) explain(u use, link string, n need, lacking *Part) Finding {
-	plugin := "for it"
-	if lacking.Class != nil {
-		plugin = lacking.Class.Name
-	}
-	fill := strings.NewReplacer("{part}", lacking.describe(), "{plugin}", plugin).Replace
-
 	var remedies []string
 	switch {
 	case f.flag != "":
@@ -130,7 +124,7 @@ func (f *Feature) explain(u use, link string, n need, lacking *Part) Finding {
 		remedies = []string{"remove it"}
 	}
 	if n.instead != "" {
-		remedies = append(remedies, fill(n.instead))
+		remedies = append(remedies, n.instead)
 	}
 	remedy := strings.Join(remedies, ", or ")
 	if remedy != "" {
@@ -138,7 +132,8 @@ func (f *Feature) explain(u use, link string, n need, lacking *Part) Finding {
 	}
 
 	subject := strings.TrimSuffix(cmp.Or(u.path, f.Name)+": "+u.value, ": ")
-	return Finding{Feature: f, Path: u.path, Cause: subject + link + fill(n.cause), Remedy: remedy}
+	cause := strings.ReplaceAll(n.cause, "{part}", lacking.describe())
+	return Finding{Feature: f, Path: u.path, Cause: subject + link + cause, Remedy: remedy}
 }
 
 // Verdict says what becomes of a feature.

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -26,9 +25,6 @@ const (
 	ComparesAdopted               // the table is new to the pipeline, so only a target that adopts it can have its rows
 	ComparesAny
 )
-
-// comparerPatience is how long a task waits for its worker to ask for comparisons. An earlier release never does.
-const comparerPatience = 2 * time.Minute
 
 // joinComparability returns Compares and Loaded for the targets of two requests. A target that has to be loaded for one is loaded.
 func joinComparability(a, b Request) (Comparability, []string) {
@@ -63,9 +59,6 @@ type Comparisons struct {
 
 	offered      []*load // queued loads, some of whose targets may get a comparison
 	byGeneration map[int64]*load
-
-	firstAt  time.Time // when the first comparison of this task has begun
-	isListed bool      // a worker has asked for the list of comparisons
 }
 
 func (cs *Comparisons) sorted() []*load {
@@ -92,7 +85,7 @@ func (cs *Comparisons) offer(queued *load) {
 }
 
 // beginOffered takes the targets that may be compared out of the queued loads, and begins their comparisons.
-func (cs *Comparisons) beginOffered(now time.Time, stream Stream) {
+func (cs *Comparisons) beginOffered(stream Stream) {
 	cs.offered = slices.DeleteFunc(cs.offered, func(l *load) bool {
 		if l.isEnded || l.Compares == ComparesNone {
 			return true
@@ -117,10 +110,6 @@ func (cs *Comparisons) beginOffered(now time.Time, stream Stream) {
 		}
 		return true
 	})
-
-	if len(cs.byGeneration) > 0 {
-		cs.firstAt = cmp.Or(cs.firstAt, now)
-	}
 }
 
 // mayCompare reports whether a target may get a comparison in the place of a queued load.
@@ -159,10 +148,9 @@ func (l *load) comparisonMark(step streamformat.Step) streamformat.Header {
 	return streamformat.Header{Kind: streamformat.Describe, Generation: l.Comparison.Generation, Targets: l.Targets, Ranges: mark}
 }
 
-// review follows edits of the pipeline's targets, and loads the tables that no worker compares.
-func (cs *Comparisons) review(now time.Time) {
+// review follows edits of the pipeline's targets.
+func (cs *Comparisons) review() {
 	settings := cs.workers.settings
-	isAbandoned := !cs.isListed && !cs.firstAt.IsZero() && now.Sub(cs.firstAt) > comparerPatience
 	for _, l := range cs.byGeneration {
 		switch {
 		case settings.Targets == nil:
@@ -170,8 +158,6 @@ func (cs *Comparisons) review(now time.Time) {
 			cs.loads.end(l)
 		case !settings.mayCompare(l, l.Targets[0]):
 			cs.loadInstead(l, "its target takes no more comparisons")
-		case isAbandoned:
-			cs.loadInstead(l, "the worker of the source does not compare tables")
 		}
 	}
 }
@@ -220,7 +206,6 @@ func (cs *Comparisons) List() (all []comparisons.Comparison) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 
-	cs.isListed = true
 	for _, l := range cs.sorted() {
 		all = append(all, comparisons.Comparison{
 			Topic:        l.Topic,

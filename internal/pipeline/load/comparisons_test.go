@@ -140,15 +140,6 @@ func TestTheStatusShowsTheErrorOfAComparisonUntilItMakesProgress(t *testing.T) {
 	}
 }
 
-func TestATableIsLoadedIfNoWorkerAsksForItsComparison(t *testing.T) {
-	k := newComparingTask()
-	k.request("orders", Request{Targets: []string{"lake"}, Compares: ComparesAny})
-	k.expectMarks(t, 0, "orders compare lake")
-
-	k.expectMarks(t, comparerPatience)
-	k.expectMarks(t, 0, "orders begin lake")
-}
-
 func TestTheNextTaskResumesAComparisonWithProgressAndRepeatsAnyOther(t *testing.T) {
 	k := newComparingTask()
 	k.request("orders", Request{Compares: ComparesAny})

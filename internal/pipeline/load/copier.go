@@ -173,14 +173,13 @@ func (c *copier) acquire(ctx context.Context) (assignment, error) {
 	defer cancel()
 
 	request := leaseRequest{
-		Worker:          c.ID,
-		Copier:          c.index,
-		Settings:        c.Settings,
-		Continues:       c.continues.Load(),
-		KnownSpec:       c.specID,
-		PassesSnapshots: true,
-		LeavesGroups:    c.Settings.takesGroups(),
-		TakesOnlyTiny:   c.Settings.Readers == 0 && c.index >= defaultCopiers(),
+		Worker:        c.ID,
+		Copier:        c.index,
+		Settings:      c.Settings,
+		Continues:     c.continues.Load(),
+		KnownSpec:     c.specID,
+		LeavesGroups:  c.Settings.takesGroups(),
+		TakesOnlyTiny: c.Settings.Readers == 0 && c.index >= defaultCopiers(),
 	}
 	return call[assignment](ctx, c.Scheduler, opAcquire, request)
 }

@@ -235,14 +235,14 @@ func (s *session) sendFirstPieces(ctx context.Context, pieces []heldPiece) (resu
 	if first.ring != nil {
 		reference := first.reference
 		reference.More = nil
-		for count = 1; s.takesMore && count < len(pieces) && pieces[count].ring == first.ring; count++ {
+		for count = 1; count < len(pieces) && pieces[count].ring == first.ring; count++ {
 			reference.More = append(reference.More, pieces[count].reference)
 		}
 
 		if err := s.request(ctx, encode(nil, opShared, reference), refuseData, &result); err != nil {
 			return result, count, err
 		}
-		if s.takesMore = result.TakesMore; !result.LacksRing {
+		if !result.LacksRing {
 			return result, count, nil
 		}
 	}

@@ -98,9 +98,6 @@ func (d *Dispatcher) acquire(ctx context.Context, request leaseRequest) (a assig
 		} else if request.Copier < d.workers.copiersOf(request.Worker, now) {
 			l = d.choose(request, now)
 		}
-		if l != nil && l.shared != nil && !request.PassesSnapshots {
-			l = nil
-		}
 
 		a.HasMore = l != nil && l.id == request.Continues
 		if l == nil || !d.hasFreeRange(l) || d.workers.isThrottled(now) {

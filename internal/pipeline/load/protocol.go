@@ -200,9 +200,8 @@ type leaseRequest struct {
 	Continues int64 `json:"continues,omitempty"` // the load for which the copier's writers are open
 	KnownSpec int64 `json:"known_plan,omitempty"`
 
-	LeavesGroups    bool `json:"leaves_groups,omitempty"` // to the groupCopier of its worker
-	TakesOnlyTiny   bool `json:"only_tiny,omitempty"`
-	PassesSnapshots bool `json:"snapshots,omitempty"` // workers of earlier releases would drop [ReadRequest.Snapshot]
+	LeavesGroups  bool `json:"leaves_groups,omitempty"` // to the groupCopier of its worker
+	TakesOnlyTiny bool `json:"only_tiny,omitempty"`
 }
 
 // assignment is the response to a leaseRequest. Without a lease it has no range.

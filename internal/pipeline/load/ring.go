@@ -48,7 +48,7 @@ type sharedPiece struct {
 	Slot  uint32      `json:"slot"`
 	Bytes int         `json:"bytes"`
 
-	// More has the pieces that follow in the same ring. Only a writer with [writeResult.TakesMore] gets any.
+	// More has the pieces that follow in the same ring.
 	More []sharedPiece `json:"more,omitempty"`
 }
 

@@ -86,50 +86,42 @@ func TestRowsThatFindNoSlotPassThroughTheSocket(t *testing.T) {
 	}
 }
 
-// writerScanner is the session with a writer in this process. That of an earlier release knows only one piece in a request.
+// writerScanner is the session with a writer in this process.
 type writerScanner struct {
 	connectapi.Scanner
-	session   WriterSession
-	isEarlier bool
-	requests  int
+	session  WriterSession
+	requests int
 }
 
 func (s *writerScanner) Scan(ctx context.Context, request []byte, _ func([]byte) error) ([]byte, error) {
 	s.requests++
-	if !s.isEarlier {
-		return s.session.Scan(ctx, request)
-	}
-
-	_, err := s.session.Scan(ctx, bytes.ReplaceAll(request, []byte(`"more"`), []byte(`"none"`)))
-	return []byte("{}"), err
+	return s.session.Scan(ctx, request)
 }
 
-func TestAWriterGetsSeveralPiecesInARequestOnlyIfItKnowsThat(t *testing.T) {
-	for isEarlier, wantRequests := range map[bool]int{false: 4, true: 6} {
-		c := &copier{ring: newRing()}
-		defer c.ring.retire()
-		rows := fixedReader{PieceBytes, PieceBytes, PieceBytes, 2 * slotBytes, PieceBytes, 10}
-		messages, _ := readThrough(t, c.ring, rows)
-		var pieces []heldPiece
-		for _, message := range messages {
-			p := heldPiece{data: message}
-			if m, _ := decode(message); m.op == opShared {
-				p, _, _ = c.resolve(m)
-			}
-			pieces = append(pieces, p)
+func TestAWriterGetsSeveralPiecesInARequest(t *testing.T) {
+	c := &copier{ring: newRing()}
+	defer c.ring.retire()
+	rows := fixedReader{PieceBytes, PieceBytes, PieceBytes, 2 * slotBytes, PieceBytes, 10}
+	messages, _ := readThrough(t, c.ring, rows)
+	var pieces []heldPiece
+	for _, message := range messages {
+		p := heldPiece{data: message}
+		if m, _ := decode(message); m.op == opShared {
+			p, _, _ = c.resolve(m)
 		}
-		w := &collectingWriter{}
-		writer := &writerScanner{session: WriterSession{Writer: w}, isEarlier: isEarlier}
-		defer writer.session.Close()
+		pieces = append(pieces, p)
+	}
+	w := &collectingWriter{}
+	writer := &writerScanner{session: WriterSession{Writer: w}}
+	defer writer.session.Close()
 
-		result, err := (&session{scanner: writer}).sendPieces(t.Context(), pieces)
+	result, err := (&session{scanner: writer}).sendPieces(t.Context(), pieces)
 
-		if err != nil || result.Failure != nil || !bytes.Equal(w.rows, rows.allRows()) {
-			t.Errorf("earlier: %t; the writer has got %d bytes: %v, %v", isEarlier, len(w.rows), result.Failure, err)
-		}
-		if writer.requests != wantRequests {
-			t.Errorf("earlier: %t; it took %d requests, want %d", isEarlier, writer.requests, wantRequests)
-		}
+	if err != nil || result.Failure != nil || !bytes.Equal(w.rows, rows.allRows()) {
+		t.Errorf("the writer has got %d bytes: %v, %v", len(w.rows), result.Failure, err)
+	}
+	if writer.requests != 3 { // the piece that fits into no slot divides the others
+		t.Errorf("it took %d requests, want 3", writer.requests)
 	}
 }
 

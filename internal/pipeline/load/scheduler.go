@@ -146,7 +146,7 @@ func (s *Scheduler) Step(now time.Time, stream Stream) (needsFlush bool, err err
 		for _, l := range slices.Clone(s.Loads.begun) {
 			s.review(l, now, stream)
 		}
-		s.Comparisons.review(now)
+		s.Comparisons.review()
 		if err := s.beginQueued(now, stream); err != nil {
 			return false, err
 		}
@@ -218,7 +218,7 @@ func (s *Scheduler) beginQueued(now time.Time, stream Stream) error {
 	if !s.workers.hasAny(now) {
 		return nil
 	}
-	s.Comparisons.beginOffered(now, stream)
+	s.Comparisons.beginOffered(stream)
 
 	smallAhead, largeAhead := 0, 0
 	for _, l := range s.Loads.begun {

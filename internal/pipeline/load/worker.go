@@ -159,8 +159,6 @@ func (w *Worker) endJobs(ctx context.Context, jobs []*job, o op, body any) {
 type session struct {
 	open    func(context.Context) (connectapi.Scanner, error)
 	scanner connectapi.Scanner
-
-	takesMore bool // see [writeResult.TakesMore]; the next process may be of an earlier release
 }
 
 // SecretHider is a session that knows the secrets in the configuration of its plugin.
@@ -206,6 +204,6 @@ func (s *session) hide(f *Failure) *Failure {
 func (s *session) close() {
 	if s.scanner != nil {
 		_ = s.scanner.Close(context.Background()) // it has nothing left to store
-		s.scanner, s.takesMore = nil, false
+		s.scanner = nil
 	}
 }

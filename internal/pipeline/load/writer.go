@@ -53,7 +53,6 @@ type writeResult struct {
 	Offer     Offer                `json:"offer,omitzero"` // after opOpen
 
 	LacksRing bool `json:"lacks_ring,omitempty"` // the copier has to send the message that opShared has referred to
-	TakesMore bool `json:"takes_more,omitempty"` // after opShared; see [sharedPiece.More]
 }
 
 // WriterSession serves the messages for a writer.
@@ -84,7 +83,7 @@ func (s *WriterSession) Scan(ctx context.Context, request []byte) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(writeResult{Failure: failure, TakesMore: true})
+	return json.Marshal(writeResult{Failure: failure})
 }
 
 // addShared writes pieces in the ring until one fails.

@@ -132,7 +132,7 @@ func (s *scanSession) handle(ctx context.Context, r *reads.Request, out *reads.O
 			limits.StoredForms, limits.KeepsOriginals = string(l.FormsOf(i)), s.canKeepOriginals(l.Table)
 			result.Limits = append(result.Limits, limits)
 		}
-		if result.KnowsRanges = true; l.HasSourceKey() {
+		if l.HasSourceKey() {
 			result.LeftOut = s.leftOut.Keys()
 		}
 		return result, s.target.Scanner.CheckColumns(ctx, l.Table, l.Columns)

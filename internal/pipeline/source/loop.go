@@ -118,7 +118,6 @@ func (e *Engine) maintain(ctx context.Context, log Log) error {
 	}
 
 	e.streams.followPlace()
-	e.resyncUnverifiable(now)
 	e.streams.retryFailed(now)
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -20,24 +19,13 @@ import (
 // streams on, and is stored as unverified until the worker has compared and repaired it. Its status holds back the barriers
 // meanwhile, so that neither a cutover nor sync --once takes the targets for equal.
 
-const (
-	migrationReason = "an online migration has replaced the table"
-
-	// verifierPatience is how long a task waits for its worker to ask for unverified tables. An earlier release never does.
-	verifierPatience = 2 * time.Minute
-)
+const migrationReason = "an online migration has replaced the table"
 
 // migration is what a table stores while it waits for its verification. All such members of a stream have the same one.
 type migration struct {
 	ID      string   `json:"id"`
 	Barrier int64    `json:"barrier"`          // the last that was sent before it, and at least 1
 	Loaded  []string `json:"loaded,omitempty"` // see migrations.Table
-}
-
-// verifierWait is the state of a task's request for verifications.
-type verifierWait struct {
-	since      time.Time // zero if no table is unverified
-	isAnswered bool
 }
 
 // migration returns the one whose verification the stream waits for, or nil.
@@ -109,12 +97,10 @@ func (st *StatusTable) showMigrations(held map[string]int64) {
 	}
 
 	if len(names) == 0 {
-		st.verifier = verifierWait{}
 		st.status.Clear(migrations.CodeUnverified, connectapi.Subject{})
 		return
 	}
 
-	st.verifier.since = cmp.Or(st.verifier.since, time.Now())
 	st.status.Set(connectapi.Condition{
 		Code:     migrations.CodeUnverified,
 		Severity: connectapi.SeverityInfo,
@@ -123,24 +109,10 @@ func (st *StatusTable) showMigrations(held map[string]int64) {
 	})
 }
 
-// resyncUnverifiable resyncs the migrated tables if the worker does not verify them.
-func (e *Engine) resyncUnverifiable(now time.Time) {
-	w := &e.Statuses.verifier
-	if w.since.IsZero() || w.isAnswered || now.Sub(w.since) < verifierPatience {
-		return
-	}
-
-	*w = verifierWait{}
-	for _, s := range e.streams.unverified() {
-		e.loads.request(s, load.Request{Reason: migrationReason + ", and the worker does not verify it"})
-	}
-}
-
 // listMigrated handles [migrations.List].
 func (s *scanSession) listMigrated(ctx context.Context, _ calls.None) (migrations.Tables, error) {
 	e := s.engine
 	return onTask(ctx, e, atOnce, func(context.Context, Log) (list migrations.Tables, _ error) {
-		e.Statuses.verifier.isAnswered = true
 		for _, stream := range e.streams.unverified() {
 			m := stream.migration()
 			list.Tables = append(list.Tables, migrations.Table{Topic: stream.route.Topic, ID: m.ID, Loaded: m.Loaded})

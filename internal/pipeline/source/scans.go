@@ -183,7 +183,7 @@ func (s *scanSession) open(ctx context.Context, topic string) (result reads.Resu
 		return result, err
 	}
 
-	result.Definition, result.KnowsRanges = s.definition, true
+	result.Definition = s.definition
 	if s.plan != nil {
 		result.Masked = s.plan.Masked
 	}

@@ -42,7 +42,6 @@ type StatusTable struct {
 	areRulesChecked bool
 	loadsWaitFor    string
 	filterWarnings  rules.ShownWarnings
-	verifier        verifierWait
 
 	replacement           string // why the database looks restored or replaced; empty if it does not
 	isReplacementAccepted bool

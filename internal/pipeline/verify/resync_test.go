@@ -234,7 +234,7 @@ func TestAComparisonBeginsAgainIfItCannotResume(t *testing.T) {
 	for name, prepare := range map[string]func(*compared){
 		"a later format":    func(c *compared) { c.stored.Done = "Ag" + firstHalf[2:] },
 		"a cut text":        func(c *compared) { c.stored.Done = firstHalf[:8] },
-		"an earlier target": func(c *compared) { c.stored.Done, c.isTargetOld = firstHalf, true },
+		"overlapping files": func(c *compared) { c.stored.Done, c.targetRangeRows = firstHalf, 0 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCompared(rows)

@@ -67,7 +67,7 @@ type rangeScan struct {
 // planScan decides how a table is read. The caller closes the scan.
 func (t *Table) planScan(ctx context.Context, o scanOptions) (*rangeScan, error) {
 	s := &rangeScan{scanOptions: o, table: t}
-	if o.isOnlyForSmall || !t.sourceKnowsRanges || !tablescan.CanHaveRanges(t.Definition) {
+	if o.isOnlyForSmall || !tablescan.CanHaveRanges(t.Definition) {
 		return s, nil
 	}
 
@@ -78,14 +78,12 @@ func (t *Table) planScan(ctx context.Context, o scanOptions) (*rangeScan, error)
 	}
 	s.cutter = c
 
-	if t.targetKnowsRanges {
-		rows, err := t.Target.RangeRows(ctx)
-		if err != nil {
-			return nil, inTarget(err)
-		}
-		if rows > 0 {
-			s.piecesPerRange = (rows-1)/int64(pieceRows) + 1
-		}
+	rows, err := t.Target.RangeRows(ctx)
+	if err != nil {
+		return nil, inTarget(err)
+	}
+	if rows > 0 {
+		s.piecesPerRange = (rows-1)/int64(pieceRows) + 1
 	}
 
 	switch {

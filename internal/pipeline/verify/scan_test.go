@@ -24,9 +24,8 @@ import (
 
 // fakeRanges is the part of a fake that serves ranges.
 type fakeRanges struct {
-	readers                  int
-	isSourceOld, isTargetOld bool // its plugin knows no ranges
-	targetRangeRows          int64
+	readers         int
+	targetRangeRows int64
 
 	sourceReads, targetReads int                     // rows whose digests were sent
 	pieces, ranges           map[tablescan.Range]int // those rows by request, of the source and of the target
@@ -54,15 +53,8 @@ func newNumberedFake(rows int, keyOf func(i int64) int64) *fake {
 
 func denseKey(i int64) int64 { return i + 1 }
 
-func (s *session) knowsRanges() bool {
-	return s.isSource && !s.isSourceOld || !s.isSource && !s.isTargetOld
-}
-
 func (s *session) planRanges(r *reads.Request) (result reads.Result, _ error) {
-	switch {
-	case !s.knowsRanges():
-		return result, errors.New("the plugin has no such operation")
-	case !s.isSource:
+	if !s.isSource {
 		return reads.Result{RangeRows: s.targetRangeRows}, nil
 	}
 
@@ -82,7 +74,7 @@ func (s *session) planRanges(r *reads.Request) (result reads.Result, _ error) {
 // scans reports whether a request for digests has a row, and counts that.
 func (s *session) scans(r *reads.Request, key string) bool {
 	keys := tablescan.AllRows()
-	if r.Range != nil && s.knowsRanges() {
+	if r.Range != nil {
 		keys = *r.Range
 	}
 	if !keys.Has([]byte(key)) {
@@ -139,7 +131,7 @@ func TestRangesHaveEachRowOnceHoweverTheKeysAreSpread(t *testing.T) {
 	}
 }
 
-func TestRangesSuitWhatBothPluginsCanDo(t *testing.T) {
+func TestRangesSuitTheKeyAndTheTarget(t *testing.T) {
 	const rows = 3000
 	for name, c := range map[string]struct {
 		prepare              func(*fake)
@@ -149,8 +141,6 @@ func TestRangesSuitWhatBothPluginsCanDo(t *testing.T) {
 		"an index":          {func(*fake) {}, 30, 30 + maxLanes, true},
 		"large files":       {func(f *fake) { f.targetRangeRows = 950 }, 3, 6, true},
 		"overlapping files": {func(f *fake) { f.targetRangeRows = 0 }, 1, 1, true},
-		"an earlier target": {func(f *fake) { f.isTargetOld = true }, 1, 1, true},
-		"an earlier source": {func(f *fake) { f.isSourceOld = true }, 1, 1, false},
 		"a text as the key": {func(f *fake) { f.definition = definition }, 1, 1, false},
 	} {
 		t.Run(name, func(t *testing.T) {

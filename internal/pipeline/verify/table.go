@@ -46,8 +46,6 @@ type Table struct {
 
 	leftOutKeys []tablescan.Tuple // see leftout.go
 
-	sourceKnowsRanges, targetKnowsRanges bool
-
 	awaitsCascades bool  // before each barrier
 	comparison     int64 // the generation if the table is open for its resync, see resync.go
 }
@@ -87,7 +85,7 @@ func (t *Table) openInTarget(ctx context.Context) error {
 	if err != nil { // the sink may have altered or renamed the table, and then the source has another definition by now
 		return cmp.Or(inSource(t.Source.Watch(ctx)), inTarget(err))
 	}
-	t.limits, t.targetKnowsRanges, t.leftOutKeys = opened.Limits, opened.KnowsRanges, opened.LeftOut
+	t.limits, t.leftOutKeys = opened.Limits, opened.LeftOut
 	return inSource(t.Source.Limit(ctx, t.limits))
 }
 
@@ -97,7 +95,7 @@ func (t *Table) openSource(ctx context.Context) (err error) {
 	}
 
 	opened, err := t.Source.Open(ctx, t.key.Topic, nil)
-	t.Definition, t.Masked, t.sourceKnowsRanges = opened.Definition, opened.Masked, opened.KnowsRanges
+	t.Definition, t.Masked = opened.Definition, opened.Masked
 	return inSource(err)
 }
 

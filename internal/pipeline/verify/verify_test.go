@@ -109,7 +109,7 @@ func (s *session) Scan(ctx context.Context, request []byte, send func([]byte) er
 func (s *session) handle(_ context.Context, r *reads.Request, out *reads.Output) (result reads.Result, err error) {
 	switch r.Op {
 	case reads.OpOpen:
-		result.Definition, result.KnowsRanges = s.definition, s.knowsRanges()
+		result.Definition = s.definition
 	case reads.OpFindKey, reads.OpRangeRows:
 		return s.planRanges(r)
 	case reads.OpDigests, reads.OpRows:

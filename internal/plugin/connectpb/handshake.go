@@ -12,6 +12,11 @@ const (
 	CoreVersion     = 1 // of go-plugin's own protocol
 )
 
+// PipelineProtocolVersion is the version of all that a worker and the plugins of its pipelines expect of each other: the settings
+// that begin with replica, table streams, loads, and the requests of the service Tables. It rises only with a change that the other
+// side can't ignore. A plain connector does not depend on it.
+const PipelineProtocolVersion = 1
+
 // More environment variables of a plugin.
 const (
 	// SocketDirKey is the folder in which the plugin creates its socket.

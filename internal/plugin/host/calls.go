@@ -29,6 +29,7 @@ type Description struct {
 	Config                *connectapi.ConfigDef
 	TransactionBoundaries bool // its tasks mark where transactions begin and end
 	CleansUp              bool // it has something to remove at its deletion, see [Process.Delete]
+	PipelineProtocol      int  // the version that it speaks; 0 if it names none
 }
 
 // Validation is what a plugin has found out about a configuration.
@@ -93,6 +94,7 @@ func (p *Process) Describe(ctx context.Context) (*Descriptions, error) {
 			Config:                config,
 			TransactionBoundaries: d.TransactionBoundaries,
 			CleansUp:              d.CleansUp,
+			PipelineProtocol:      int(d.PipelineProtocol),
 		})
 	}
 	return descriptions, nil

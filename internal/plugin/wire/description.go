@@ -13,6 +13,7 @@ import (
 func EncodeDescription(d *connectapi.Definition) *connectpb.Description {
 	m := &connectpb.Description{
 		Protocol:              connectpb.ProtocolVersion,
+		PipelineProtocol:      connectpb.PipelineProtocolVersion,
 		Name:                  d.Name,
 		Version:               d.Version,
 		Doc:                   d.Doc,

@@ -75,7 +75,6 @@ const fileCacheBytes = 64 << 20
 func Sink[C any](info connectapi.Info, optionsOf func(C) (Options, error)) connectapi.Sink[C] {
 	info.Version, info.Metrics, info.Capabilities.LoadsRanges = "1.0.0", table.TargetMetrics(), true
 	info.Capabilities.RemovesRows = true
-	info.Capabilities.KnowsOriginals = true
 	for _, m := range slices.Concat(replica.Metrics(), replica.TrafficMetrics()) {
 		if !slices.ContainsFunc(info.Metrics, func(other connectapi.Metric) bool { return other.Name == m.Name }) {
 			info.Metrics = append(info.Metrics, m)

@@ -102,10 +102,8 @@ type Result struct {
 
 	LeftOut []tablescan.Tuple `json:"left_out,omitempty"` // of OpOpen in a sink: the keys of the rows that its target has refused
 
-	// KnowsRanges is set by OpOpen unless the plugin is too old for OpFindKey, OpRangeRows and [Query.Range].
-	KnowsRanges bool   `json:"knows_ranges,omitempty"`
-	RangeRows   int64  `json:"range_rows,omitempty"` // of OpRangeRows
-	Place       *int64 `json:"place,omitempty"`      // of OpFindKey
+	RangeRows int64  `json:"range_rows,omitempty"` // of OpRangeRows
+	Place     *int64 `json:"place,omitempty"`      // of OpFindKey
 }
 
 // Handler carries out the requests of a session. It may write rows to out.

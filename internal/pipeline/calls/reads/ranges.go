@@ -9,15 +9,14 @@ import (
 )
 
 // RangeRows returns the fewest rows that a range should have in a target. It returns 0 if the target would read the whole table for
-// each range. The session must have [Result.KnowsRanges].
+// each range.
 func (c Client) RangeRows(ctx context.Context) (int64, error) {
 	result, err := c.do(ctx, Request{Op: OpRangeRows}, nil)
 	return result.RangeRows, err
 }
 
 // NthKey returns the place of the nth row of a range in a source, counted from 1. It reports false if the range has fewer rows.
-// Rows that the rules leave out count too. It fails with ErrUnsupported if the table can't be read in ranges. The session must
-// have [Result.KnowsRanges].
+// Rows that the rules leave out count too. It fails with ErrUnsupported if the table can't be read in ranges.
 func (c Client) NthKey(ctx context.Context, r tablescan.Range, n int) (place int64, exists bool, err error) {
 	result, err := c.do(ctx, Request{Op: OpFindKey, Count: n, Query: Query{Range: &r}}, nil)
 	if result.Place == nil {
@@ -32,7 +31,7 @@ func (c Client) HighestKey(ctx context.Context) (place int64, exists bool, err e
 }
 
 // DigestsIn is like [Client.DigestsWithExceptions] for the rows of a range. Any other range than [AllRows] needs a source that
-// has served [Client.NthKey], or a target whose [Client.RangeRows] is not 0. Other plugins would send all rows.
+// has served [Client.NthKey], or a target whose [Client.RangeRows] is not 0.
 func (c Client) DigestsIn(
 	ctx context.Context, r tablescan.Range, rowsPerSecond int, each func(key []byte, hash uint64) error,
 ) ([]tablescan.Exception, error) {

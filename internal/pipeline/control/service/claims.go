@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -35,28 +34,12 @@ func (e *editor) renewClaims(ctx context.Context, name string, request api.Pipel
 		for _, target := range targets {
 			connector := pipelinefile.ConnectorName(name, target)
 			config := maps.Clone(before.Connectors[connector])
-			if !e.takesClaims(config) {
-				result.Warnings = append(result.Warnings,
-					fmt.Sprintf("target %s can't take tables back, since its plugin is too old: upgrade the plugin", target))
-				continue
-			}
-
 			config[streamformat.ClaimKey] = control.NewClaim(before.File, target, config[streamformat.ClaimKey], time.Now())
 			after.Connectors[connector], result.Result = config, "resumed"
 		}
 		return e.store(ctx, before, after)
 	})
 	return result, err
-}
-
-// takesClaims reports whether the plugin of a sink knows claims. It assumes so if the plugin has not been described yet.
-func (e *editor) takesClaims(config map[string]string) bool {
-	keys := e.runtime.KeysOf(config)
-	if keys == nil {
-		return true
-	}
-	_, exists := keys.Key(streamformat.ClaimKey)
-	return exists
 }
 
 // adoptingTargets returns those of the named targets that may adopt tables. Without names, it looks at all targets.

@@ -195,7 +195,7 @@ func (c *copiers) newWorker(version int64) *load.Worker {
 }
 
 func (c *copiers) run(ctx context.Context) {
-	// A plugin that is not described yet counts as one of an earlier release, so a restart would turn comparisons into loads.
+	// A plugin that is not described yet counts as one that can't load ranges, so a restart would turn comparisons into loads.
 	c.findPlugins(ctx, c.pipeline, time.Now().Add(pluginPatience))
 	control.AllowComparisons(&c.worker.Settings, c.pipeline.File, c.pipeline.Connectors, c.herder.Capabilities)
 

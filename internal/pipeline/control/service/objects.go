@@ -211,7 +211,7 @@ func (c *objectCopier) copyLarge(ctx context.Context, name string) (gaps []table
 func (c *objectCopier) findGaps(ctx context.Context, target string) (dbobjects.Response, error) {
 	if slices.Contains(c.fullTargets(), target) {
 		response, err := c.pass(ctx, target, dbobjects.OpSecure)
-		if err != nil && ctx.Err() == nil { // the tables are complete, also with a plugin of an earlier release
+		if err != nil && ctx.Err() == nil { // the tables are complete without these objects
 			unknown := dbobjects.Object{Kind: dbobjects.Unseen, Identity: "views, routines or triggers that the source may have"}
 			response.Gaps, err = []tablescan.SchemaGap{unknown.Gap("they could not be compared: " + err.Error())}, nil
 		}

@@ -263,7 +263,7 @@ func (e *editor) askPlugin(ctx context.Context, p topics.Pipeline, name string, 
 		case errors.Is(err, plans.ErrNoPlan): // it has come in a result
 			return hide(err)
 		default:
-			return fmt.Errorf("its plugin has made no plan: %w. If the plugin is of an earlier release, upgrade it", err)
+			return fmt.Errorf("its plugin has made no plan: %w", err)
 		}
 	})
 }

@@ -91,7 +91,7 @@ func (e *environment) withLoads(p topics.Pipeline) map[string]map[string]string 
 	connectors := maps.Clone(p.Connectors)
 	for _, source := range sourcesOf(p) {
 		connectors[source] = control.WithLoads(p.File, p.Connectors[source], p.Connectors, e.herder.Capabilities)
-		connectors[source] = control.WithOriginals(connectors[source], p.Connectors, e.herder.Capabilities)
+		connectors[source] = control.WithOriginals(connectors[source], e.herder.Capabilities)
 	}
 	return connectors
 }

@@ -55,14 +55,6 @@ func (e *editor) skipWaiting(ctx context.Context, before topics.Pipeline, flow c
 func (e *editor) withSkips(
 	ctx context.Context, target control.Side, config map[string]string, names []string,
 ) (map[string]string, error) {
-	if keys := e.runtime.KeysOf(config); keys == nil {
-		return nil, errs.Errorf(errs.NotReady,
-			"The plugin of target %s is not loaded: try again when the target runs", target.Name)
-	} else if _, canSkip := keys.Key(streamspec.SkippedKey); !canSkip {
-		return nil, errs.Errorf(errs.Invalid,
-			"The plugin of target %s can't skip waiting changes. Upgrade it, or name other targets", target.Name)
-	}
-
 	details, detailsErr := e.admin.ListTopics(ctx, names...)
 	ends, endsErr := e.admin.ListEndOffsets(ctx, names...)
 	offsets, err := e.admin.FetchOffsets(ctx, groupOf(target.Connector))

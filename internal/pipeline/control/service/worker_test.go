@@ -84,10 +84,9 @@ var sourceClass, sinkClass = newClasses()
 
 func newClasses() (source, sink *plugins.ConnectorClass) {
 	source, sink = &plugins.ConnectorClass{}, &plugins.ConnectorClass{}
+	source.PipelineProtocol, sink.PipelineProtocol = plugins.PipelineProtocol, plugins.PipelineProtocol
 	source.Name, source.Config = "database", must(connectapi.NewConfigDef(
 		connectapi.ConfigKey{Name: streamspec.ServerKey},
-		connectapi.ConfigKey{Name: streamspec.HidingIDKey},
-		connectapi.ConfigKey{Name: streamspec.RulesVersionKey},
 	))
 	source.Capabilities = &connectapi.Capabilities{
 		LoadsRanges: true,
@@ -100,11 +99,6 @@ func newClasses() (source, sink *plugins.ConnectorClass) {
 
 	sink.Name, sink.Sink = "copy", true
 	sink.Config = must(connectapi.NewConfigDef(
-		connectapi.ConfigKey{Name: streamformat.ClaimKey},
-		connectapi.ConfigKey{Name: streamspec.SkippedKey},
-		connectapi.ConfigKey{Name: streamspec.HidingKey},
-		connectapi.ConfigKey{Name: "replica.names"},
-		connectapi.ConfigKey{Name: "replica.predecessors"},
 		connectapi.ConfigKey{Name: streamspec.ServersKey},
 	))
 	sink.Capabilities = &connectapi.Capabilities{

@@ -75,7 +75,7 @@ func (r *rangeRead) whyNotNative(scan NativeScan, sources []int) string {
 	f := r.request.Offer.Native
 	switch {
 	case !r.settings.SendsOriginals:
-		return "a plugin of the pipeline is of an earlier release"
+		return "its source sends no originals"
 	case len(f.Types) != len(sources):
 		return "a target has other columns"
 	}
