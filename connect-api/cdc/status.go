@@ -39,6 +39,7 @@ type Status struct {
 	failedSignals   []failedSignal // the last few
 	waitsFor        string         // as last reported
 	activity        string         // as last reported
+	work            string         // see ShowWork
 	reportedAt      time.Time
 	capturedUntil   time.Time // at first, the start of the task
 }
@@ -81,7 +82,24 @@ func (s *Status) Log() *slog.Logger {
 	return s.log
 }
 
-// SetWaiting reports what the task waits for; "" if nothing.
+// ShowWork shows a step that may take long as the task's activity, until done is called. Unlike [Status.SetWaiting], it
+// does not make the source count as unreachable.
+func (s *Status) ShowWork(activity string) (done func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.work = activity
+	s.SetActivity(activity)
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+
+		s.work = ""
+		s.SetActivity(s.activity)
+	}
+}
+
+// SetWaiting reports what the task waits for in its database; "" if nothing. The source counts as unreachable meanwhile.
 func (s *Status) SetWaiting(reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -129,7 +147,7 @@ func (s *Status) ReportStandstill(bytesBehind uint64) {
 	seconds := time.Since(s.capturedUntil).Seconds()
 	s.host.Report(s.waitsFor, map[string]float64{"seconds_behind_source": seconds, "bytes_behind_source": float64(bytesBehind)})
 	s.activity = fmt.Sprintf("streaming stands still, %.0f s and %d bytes behind", seconds, bytesBehind)
-	s.SetActivity(s.activity)
+	s.SetActivity(cmp.Or(s.work, s.activity))
 }
 
 // report shows what the task is doing, where in the log it stands, and its metrics.

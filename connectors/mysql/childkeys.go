@@ -71,8 +71,7 @@ func (t *task) openChildKeys(ctx context.Context) (err error) {
 		// A reader of the topic would wait for the task's own transaction.
 		return connectapi.Retry(errors.New("a transaction was interrupted, so the task has to begin it again"), 0)
 	}
-	t.status.SetWaiting("the keys of child rows")
-	defer t.status.SetWaiting("")
+	defer t.status.ShowWork("reading the stored keys of child rows")()
 
 	// The last records of a store that this task has closed may still be on their way to the topic.
 	cfg := t.childKeysConfig()

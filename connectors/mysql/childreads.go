@@ -232,8 +232,7 @@ func (t *task) readChildTable(ctx context.Context, v *view, table *childkeys.Tab
 		return nil
 	}
 
-	t.status.SetWaiting(fmt.Sprint("the keys of table ", table.ID))
-	defer t.status.SetWaiting("")
+	defer t.status.ShowWork(fmt.Sprint("reading the keys of table ", table.ID))()
 
 	layout.IsAhead = v.latest != v.position
 	t.childKeys.SetLayout(table, layout)

@@ -286,8 +286,7 @@ func (s *stream) presentDefinition(ctx context.Context, id schema.TableID, at bi
 }
 
 func (s *stream) effectAfter(ctx context.Context, id schema.TableID, at binlog.Position) (server.Effect, error) {
-	s.status.SetWaiting(fmt.Sprintf("a search of the binlog for changes of table %s", id))
-	defer s.status.SetWaiting("")
+	defer s.status.ShowWork(fmt.Sprint("searching the binlog for changes of table ", id))()
 
 	return s.lookahead.EffectAfter(ctx, id, at)
 }

@@ -19,8 +19,7 @@ const maxCheckedAnchors = 200
 // Definitions are known at the anchors of the history, and at the end of the log, where they are the server's. One of them
 // is used only if no statement between there and the offset has changed its table (I3). Other tables stay unknown.
 func (t *task) rebuildCatalog(ctx context.Context, anchors []offsets.Anchor) error {
-	t.status.SetWaiting("a search of the binlog for the definitions of tables at the new offset")
-	defer t.status.SetWaiting("")
+	defer t.status.ShowWork("searching the binlog for the definitions of tables at the new offset")()
 
 	if err := t.completeOffset(ctx); err != nil {
 		return err

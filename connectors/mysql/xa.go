@@ -54,8 +54,7 @@ func (s *stream) findPrepared(ctx context.Context, commit *binlog.Transaction) (
 		return t, nil
 	}
 
-	s.status.SetWaiting("a search of the binlog for the rows of XA transaction " + commit.XID)
-	defer s.status.SetWaiting("")
+	defer s.status.ShowWork("searching the binlog for the rows of XA transaction " + commit.XID)()
 	files, err := s.conn.LogFiles()
 	if err != nil {
 		return nil, err

@@ -27,7 +27,11 @@ import (
 //	0,      0,     serial                                  the table as JSON
 
 const (
-	batchBytes    = 512 << 10
+	// The entries of an index come in no order, so each file that Pebble flushes overlaps all others, and compactions take most
+	// of the time of a fill. Large batches and many overlapping files make them rare.
+	batchBytes       = 4 << 20
+	overlappingFiles = 16
+
 	memTableBytes = 8 << 20
 	blockBytes    = 8 << 20
 
@@ -93,6 +97,7 @@ func openDatabase(cfg Config, nonce string) (*cache, error) {
 		DisableWAL:            true,
 		MemTableSize:          memTableBytes,
 		CacheSize:             blockBytes + 2*memTableBytes, // Pebble takes memtables out of it
+		L0CompactionThreshold: overlappingFiles,
 		L0StopWritesThreshold: 100,
 		MaxOpenFiles:          256,
 		Logger:                logger{cfg.Log},
