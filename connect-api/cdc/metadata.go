@@ -5,8 +5,7 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )
@@ -163,7 +162,7 @@ func (s *Settings) sendsNotifications() bool {
 
 // notifyOfSnapshot adds a notification about a consistent snapshot.
 func (w *Writer) notifyOfSnapshot(kind string, details map[string]string) {
-	w.addNotification(notification{ID: uuid.NewString(), Subject: "Initial Snapshot", Type: kind, Details: details})
+	w.addNotification(notification{ID: uuid.New().String(), Subject: "Initial Snapshot", Type: kind, Details: details})
 }
 
 func (w *Writer) notifyOfIncremental(signalID, kind string, details map[string]string) {

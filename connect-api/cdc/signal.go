@@ -11,8 +11,7 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
@@ -97,7 +96,7 @@ func (s *signal) jobs(tables []TableID, namespace string) (Jobs, error) {
 		}
 	}
 
-	id := cmp.Or(s.ID, uuid.NewString())
+	id := cmp.Or(s.ID, uuid.New().String())
 	var jobs Jobs
 	for _, table := range named {
 		jobs = append(jobs, Job{

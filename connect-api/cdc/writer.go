@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"context"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
@@ -54,7 +53,7 @@ func newWriter(s *Settings, o Options, log Log) *Writer {
 			contextHeader("connectorLogicalName", s.Prefix),
 			contextHeader("taskId", "0"),
 			contextHeader("connectorName", o.Connector),
-			contextHeader("runId", uuid.NewString()),
+			contextHeader("runId", uuid.New().String()),
 		}
 	}
 	return w

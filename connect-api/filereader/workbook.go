@@ -9,9 +9,10 @@ import (
 	"io"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 const (
@@ -167,15 +168,10 @@ func (f *file) useSheetDialect() {
 
 // keepSheet copies the text of a sheet to Options.SheetPath. If that fails, later readers convert the sheet again.
 func (f *file) keepSheet() {
-	draft, err := os.CreateTemp(filepath.Dir(f.SheetPath), "draft-")
-	if err != nil {
-		return
-	}
-	defer os.Remove(draft.Name())
-
-	if _, err = io.Copy(draft, f.from(0)); errors.Join(err, draft.Close()) == nil {
-		_ = os.Rename(draft.Name(), f.SheetPath)
-	}
+	_ = localfile.Replace(f.SheetPath, func(w io.Writer) error {
+		_, err := io.Copy(w, f.from(0))
+		return err
+	})
 }
 
 // enterKeptSheet makes the file stand for the text at Options.SheetPath, and reports whether that exists.

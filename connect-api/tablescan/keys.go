@@ -8,8 +8,7 @@ import (
 	"strconv"
 	"time"
 	"unicode/utf8"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -50,7 +49,7 @@ func parseValue(t *table.Type, text []byte) (connectapi.Value, bool) {
 // encodeText returns the value that may have a text, or nil. Where it ignores an error, the value has another text.
 func encodeText(t *table.Type, text []byte) []byte {
 	switch k := t.Kind; {
-	case k == table.UUID && uuid.Validate(string(text)) != nil:
+	case k == table.UUID && new(uuid.UUID).UnmarshalText(text) != nil:
 		return nil
 	case k.HasDate():
 		return encodeTime(t, text)

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 // SinkConfig is the configuration of file-sink. Its key is that of FileStreamSink.
@@ -62,17 +63,8 @@ func openSink(cfg SinkConfig, ctx connectapi.SinkContext) (*sinkTask, error) {
 		return nil, errors.Join(fmt.Errorf("looking at the end of file %s: %w", cfg.File, err), f.Close())
 	}
 
-	syncFolder(filepath.Dir(cfg.File))
+	_ = localfile.SyncFolder(filepath.Dir(cfg.File)) // that fails in /dev, and in a folder that may not be read
 	return &sinkTask{path: cfg.File, file: f, next: connectapi.Offsets{}}, nil
-}
-
-// syncFolder makes the name of a new file durable. That is not possible everywhere, as in /dev or in a folder that
-// may not be read, so errors are ignored.
-func syncFolder(path string) {
-	if folder, err := os.Open(path); err == nil {
-		_ = folder.Sync()
-		folder.Close()
-	}
 }
 
 // endsWithoutNewline reports whether the last line of a file is not complete, as after a crash.

@@ -131,7 +131,7 @@ func TestFailingRoleOfTheMachineMakesNoAnonymousRequests(t *testing.T) {
 	store := newHarness(t, settings...).task.store
 
 	err := store.List(t.Context(), "", "", func(string) {})
-	if connectapi.KindOf(err) != connectapi.Transient || !strings.Contains(err.Error(), "the machine's role: 503") {
+	if connectapi.KindOf(err) != connectapi.Transient || !strings.Contains(err.Error(), "getting the machine's AWS credentials") {
 		t.Fatalf("got %v, want the error of the role, to be retried", err)
 	}
 

@@ -5,8 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
@@ -191,7 +190,7 @@ func (s *stream) awaitVisibility() (lockClause string, err error) {
 	// Transactions are committed in the order of the log, so one of our own waits for all others.
 	if id, ok := s.settings.WritableSignalTable(); ok {
 		if definition := s.tables.Catalog.Table(id); definition != nil {
-			table, mark := server.QuoteTable(id), server.QuoteText(uuid.NewString())
+			table, mark := server.QuoteTable(id), server.QuoteText(uuid.New().String())
 			err := s.conn.Exec("INSERT INTO " + table + " VALUES (" + mark + ", 'snapshot-window-open', '{}')")
 			if err == nil { // without the right to delete, the row stays, as Debezium's do
 				_ = s.conn.Exec("DELETE FROM " + table + " WHERE " + server.QuoteName(definition.Columns[0].Name) + " = " + mark)

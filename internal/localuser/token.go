@@ -1,13 +1,14 @@
 package localuser
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
+
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 // TokenUser is the name with which a client sends the token as its password. Servers accept any name.
@@ -34,7 +35,7 @@ func (g *Guard) WriteTokens(addresses []string) (remove func(), err error) {
 	for _, address := range addresses {
 		path, err := tokenPath(address)
 		if err == nil {
-			err = writePrivateFile(path, g.token)
+			err = localfile.Write(path, []byte(g.token))
 		}
 		if err != nil {
 			return remove, fmt.Errorf("writing the token for %s: %w", address, err)
@@ -42,24 +43,6 @@ func (g *Guard) WriteTokens(addresses []string) (remove func(), err error) {
 		written = append(written, path)
 	}
 	return remove, nil
-}
-
-// writePrivateFile replaces a file by one that only its owner can read.
-func writePrivateFile(path, content string) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
-	file, err := os.CreateTemp(filepath.Dir(path), "new")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file.Name())
-
-	_, err = file.WriteString(content)
-	if err := errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	return os.Rename(file.Name(), path)
 }
 
 // FindToken returns the token of the server that this user runs at host:port, or "" if there is none. The token may be sent only

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/penstockio/penstock/connect-api/httpclient"
 	"github.com/penstockio/penstock/internal/format/textfile"

@@ -19,6 +19,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 const (
@@ -108,34 +109,13 @@ func EnsureKeyFile(file string) error {
 	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	dir := filepath.Dir(file)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
 
 	secret := make([]byte, keyBytes)
 	_, _ = rand.Read(secret) // it never fails
-	temporary, err := os.OpenFile(file+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
+	if err := localfile.WriteDurably(file, []byte(base64.StdEncoding.EncodeToString(secret)+"\n")); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(temporary, base64.StdEncoding.EncodeToString(secret))
-	if err := errors.Join(err, temporary.Sync(), temporary.Close()); err != nil {
-		return err
-	}
-
-	if err := os.Rename(temporary.Name(), file); err != nil {
-		return err
-	}
-	return errors.Join(syncDir(dir), syncDir(filepath.Dir(dir)))
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return localfile.SyncFolder(filepath.Dir(filepath.Dir(file))) // the file's folder may be new too
 }
 
 // binding returns what a sealed secret is bound to (I4).

@@ -53,7 +53,7 @@ func TestUndecodableRequestsDoNotFillTheLog(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	maxLines := lograte.PerSecond * (1 + int(time.Since(began)/time.Second))
+	maxLines := int(lograte.PerSecond * (1 + time.Since(began).Seconds()))
 	lines, events := countLogged(t, log.Bytes(), `msg="ending a connection".*key 32767 is not served`)
 	events += s.limiters.undecodable.Skipped()
 	otherLines := bytes.Count(log.Bytes(), []byte("\n")) - lines

@@ -5,20 +5,21 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
-// PerSecond is how many lines of one kind are logged in a second at most.
+// PerSecond is how many lines of one kind are logged in a second on average, and at once.
 const PerSecond = 3
 
 // Limiter limits the lines of one kind. The zero value is ready to use. It is safe for concurrent use.
 type Limiter struct {
 	mu      sync.Mutex
-	second  time.Time // when the current second began
-	lines   int       // logged in the current second
-	skipped int       // since the last line that was logged
+	lines   *rate.Limiter
+	skipped int // since the last line that was logged
 }
 
-// Log writes a line, unless PerSecond lines were already written in this second. The line says how many were skipped
+// Log writes a line, unless there have been too many of its kind. The line says how many were skipped
 // since the one before it.
 func (l *Limiter) Log(to *slog.Logger, level slog.Level, message string, args ...any) {
 	ctx := context.Background()
@@ -35,15 +36,14 @@ func (l *Limiter) next(now time.Time) (skipped int, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	if now.Sub(l.second) >= time.Second {
-		l.second, l.lines = now, 0
+	if l.lines == nil {
+		l.lines = rate.NewLimiter(PerSecond, PerSecond)
 	}
-	if l.lines == PerSecond {
+	if !l.lines.AllowN(now, 1) {
 		l.skipped++
 		return 0, false
 	}
 
-	l.lines++
 	skipped, l.skipped = l.skipped, 0
 	return skipped, true
 }

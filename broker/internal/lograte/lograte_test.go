@@ -17,11 +17,9 @@ func TestLinesAreBounded(t *testing.T) {
 		{1, 0, true},
 		{2, 0, true},
 		{3, 0, false},
-		{time.Second - 1, 0, false},
-		{time.Second, 2, true},
-		{time.Second - 1, 0, true}, // of a connection that was slower
-		{time.Second + 1, 0, true},
-		{time.Second + 2, 0, false},
+		{time.Second / 4, 0, false},
+		{time.Second / 2, 2, true},
+		{time.Second / 2, 0, false},
 		{time.Hour, 1, true},
 		{2 * time.Hour, 0, true},
 	} {

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/penstockio/penstock/connect-api/acceptance"
 	"github.com/penstockio/penstock/internal/format/textfile"

@@ -6,8 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 
+	"github.com/penstockio/penstock/internal/localfile"
 	"github.com/penstockio/penstock/internal/objstore"
 )
 
@@ -41,7 +41,7 @@ func (d *Draft) Publish(path string, name func(from, to string) error) error {
 		return err
 	}
 
-	d.syncErr = SyncFolder(filepath.Dir(path))
+	d.syncErr = localfile.SyncFolder(filepath.Dir(path))
 	return d.syncErr
 }
 
@@ -66,27 +66,10 @@ func MakeFolders(dir string, mode fs.FileMode) error {
 	if err := os.Mkdir(dir, mode); err != nil && !isFolder(dir) { // another task may have been faster
 		return fmt.Errorf("making a folder: %w", err)
 	}
-	return SyncFolder(parent)
+	return localfile.SyncFolder(parent)
 }
 
 func isFolder(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.IsDir()
-}
-
-// SyncFolder makes the names in a folder durable, if its file system can.
-func SyncFolder(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("syncing folder: %w", err)
-	}
-
-	err = f.Sync()
-	if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) {
-		err = nil // network file systems
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return fmt.Errorf("syncing folder %s: %w", dir, err)
-	}
-	return nil
 }

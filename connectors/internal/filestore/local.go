@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/penstockio/penstock/internal/localfile"
 	"github.com/penstockio/penstock/internal/objstore"
 )
 
@@ -66,7 +67,7 @@ func (l Local) Move(_ context.Context, from, to string) error {
 			return err
 		}
 	}
-	return SyncFolder(filepath.Dir(l.pathOf(to)))
+	return localfile.SyncFolder(filepath.Dir(l.pathOf(to)))
 }
 
 // List implements [Store].

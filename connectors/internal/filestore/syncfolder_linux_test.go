@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 // Linux responds to the sync of a pipe with EINVAL, as it does for a folder in a file system that can't sync those.
@@ -18,7 +20,7 @@ func TestAFolderThatCannotBeSyncedIsAccepted(t *testing.T) {
 	}
 	defer func() { _ = syscall.Close(writer) }()
 
-	if err := SyncFolder(path); err != nil {
+	if err := localfile.SyncFolder(path); err != nil {
 		t.Error(err)
 	}
 }

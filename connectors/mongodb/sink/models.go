@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
@@ -166,7 +166,7 @@ func (w *writer) idOf(cfg *Config, record *connectapi.Record, value bson.Raw) (i
 	case newObjectID:
 		return bson.RawValue{Type: bson.TypeObjectID, Value: bsoncore.AppendObjectID(nil, bson.NewObjectID())}, nil
 	case newUUID:
-		return bson.RawValue{Type: bson.TypeString, Value: bsoncore.AppendString(nil, uuid.NewString())}, nil
+		return bson.RawValue{Type: bson.TypeString, Value: bsoncore.AppendString(nil, uuid.New().String())}, nil
 	case recordOrigin:
 		origin := fmt.Sprintf("%s#%d#%d", record.Topic, record.Partition, record.Offset)
 		return bson.RawValue{Type: bson.TypeString, Value: bsoncore.AppendString(nil, origin)}, nil

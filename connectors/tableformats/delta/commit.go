@@ -14,10 +14,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
 	parquetmetadata "github.com/apache/arrow-go/v18/parquet/metadata"
 	"github.com/apache/iceberg-go"
-	"github.com/google/uuid"
 
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/connectors/tableformats/internal/logtables"
@@ -31,7 +31,7 @@ const loadSuffix = ".load" + dataSuffix
 
 // NewFile returns a name that sorts behind those of earlier files.
 func (*tableLog) NewFile(c *logtables.Contents, _ time.Time, _ *logtables.File) logtables.FilePlan {
-	columns, name := c.Columns, "part-"+uuid.Must(uuid.NewV7()).String()
+	columns, name := c.Columns, "part-"+uuid.NewV7().String()
 	return logtables.FilePlan{
 		Path:     name + dataSuffix,
 		LoadPath: name + loadSuffix,
@@ -126,14 +126,14 @@ func (l *tableLog) commitInfo(op logtables.Operation, now int64) *action {
 		name = "OPTIMIZE"
 	}
 	return &action{CommitInfo: map[string]any{
-		"timestamp": now, "operation": name, "operationParameters": parameters, "engineInfo": engineName, "txnId": uuid.NewString(),
+		"timestamp": now, "operation": name, "operationParameters": parameters, "engineInfo": engineName, "txnId": uuid.New().String(),
 	}}
 }
 
 // tableActions returns the protocol and the metadata of a version, as far as they are new, and its replica.
 func (l *tableLog) tableActions(next *logtables.Version, lists fileLists, now int64) (actions []*action) {
 	p, m := l.protocol, metadata{
-		ID:               uuid.NewString(),
+		ID:               uuid.New().String(),
 		Format:           fileFormat{"parquet", map[string]string{}},
 		PartitionColumns: []string{},
 		CreatedTime:      now,

@@ -9,9 +9,9 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"uuid"
 
 	"github.com/RoaringBitmap/roaring/v2"
-	"github.com/google/uuid"
 
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 )
@@ -39,11 +39,11 @@ func (v *vector) path() string {
 		return ""
 	}
 	folder := v.Location[:len(v.Location)-uuidChars]
-	id, err := uuid.FromBytes(decodeZ85(v.Location[len(folder):]))
-	if err != nil || folder != "" && !filepath.IsLocal(folder) {
+	id := decodeZ85(v.Location[len(folder):])
+	if len(id) != len(uuid.UUID{}) || folder != "" && !filepath.IsLocal(folder) {
 		return ""
 	}
-	return path.Join(folder, vectorPrefix+id.String()+".bin")
+	return path.Join(folder, vectorPrefix+uuid.UUID(id).String()+".bin")
 }
 
 var errDamagedVector = errors.New("it is damaged. Restore an earlier version, or drop the table")

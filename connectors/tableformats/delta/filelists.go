@@ -10,8 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/connectors/tableformats/internal/logtables"
@@ -111,7 +110,7 @@ func (l *tableLog) writeLists(ctx context.Context, files map[string]*logtables.F
 		return lists, nil
 	}
 
-	added.name = fmt.Sprintf("%s%d.%s.json", listPrefix, l.commits, uuid.NewString())
+	added.name = fmt.Sprintf("%s%d.%s.json", listPrefix, l.commits, uuid.New().String())
 	if err := filestore.Write(ctx, l.folder, added.name, []byte(textOf(added))); err != nil {
 		return nil, fmt.Errorf("writing the list of the staged files of %s: %w", l.folder.URL(), err)
 	}

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
-	"github.com/google/uuid"
 
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/tableformats/internal/logtables"
@@ -48,7 +48,7 @@ func (f baseFile) String() string { return f.group + "_" + f.writeToken + "_" + 
 // NewFile plans a file outside the table (I1).
 func (*tableLog) NewFile(c *logtables.Contents, commit time.Time, replaces *logtables.File) logtables.FilePlan {
 	writer := rand.Int32() // keeps apart the files of two tasks, and the sequence numbers of two files
-	f := baseFile{uuid.Must(uuid.NewV7()).String() + "-0", fmt.Sprintf("0-0-%d", writer), instantOf(commit)}
+	f := baseFile{uuid.NewV7().String() + "-0", fmt.Sprintf("0-0-%d", writer), instantOf(commit)}
 	if replaces != nil {
 		f.group = baseFileAt(replaces.Path).group
 	}

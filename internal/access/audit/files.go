@@ -13,8 +13,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 // The log takes 512 MiB at most.
@@ -151,7 +152,7 @@ func (f *files) lockDir() error {
 		return err
 	}
 
-	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := localfile.TryLock(dir); err != nil {
 		dir.Close()
 		return fmt.Errorf("another process writes to this folder; give each its own: %w", err)
 	}

@@ -58,10 +58,17 @@ var ErrEndpoint = errors.New("the endpoint must be http(s)://host:port")
 
 // New returns a bucket. It sends no request.
 func New(name string, o Options) (*Bucket, error) {
-	b := &Bucket{name: name, options: o, machine: newMachine()}
-	b.credentials = cmp.Or(o.Credentials, b.machine.credentialsFor(o.AccessKey, o.SecretKey))
+	b := &Bucket{name: name, options: o, machine: &machine{region: o.Region}}
+	switch {
+	case o.Credentials != nil:
+		b.credentials = o.Credentials
+	case o.AccessKey != "":
+		b.credentials = credentials.NewStaticV4(o.AccessKey, o.SecretKey, "")
+	default:
+		b.credentials = credentials.New(&provider{sdk: b.machine})
+	}
 	if o.Role.ARN != "" {
-		b.credentials = credentials.New(newRole(o, b.credentials))
+		b.credentials = credentials.New(&provider{sdk: &role{options: o, own: b.credentials}})
 	}
 
 	host := "s3.amazonaws.com"

@@ -2,85 +2,65 @@ package s3
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"os"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
+	"github.com/aws/smithy-go/logging"
 
 	"github.com/penstockio/penstock/internal/grants"
 )
 
-// credentialsTimeout bounds a request for credentials.
-const credentialsTimeout = 10 * time.Second
+// anonymousTime is how long requests stay anonymous before the machine is asked for credentials again.
+const anonymousTime = 10 * time.Second
 
-// roleVariables are set where a pod or a container has a role.
-var roleVariables = []string{
-	"AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI",
-}
-
-// machine provides the credentials of this machine. They come from AWS's environment variables, its files, or the
-// machine's role. Where there are none, requests are anonymous. Unlike the library's chain, it returns the error of a role
-// or a profile that is known to exist.
+// machine provides the credentials that AWS's SDK finds on this machine: in environment variables, in a profile, or as the
+// role of a pod or an instance. Where nothing names an identity and the instance has no role, requests are anonymous.
 type machine struct {
-	role    credentials.Provider
-	current credentials.Provider // that has given the last credentials; nil: none ever has
+	region string // for the STS, unless the environment names one
 
+	hasSigned    bool                   // it has had credentials, so their loss is an error
 	whyAnonymous atomic.Pointer[string] // nil while requests are signed
 }
 
-// newMachine returns a provider that has not looked for credentials yet.
-func newMachine() *machine {
-	return &machine{role: &credentials.IAM{Client: &http.Client{Timeout: credentialsTimeout}}}
-}
-
-// IsExpired reports whether the credentials have to be retrieved again.
-func (m *machine) IsExpired() bool { return m.current == nil || m.current.IsExpired() }
-
-// Retrieve looks for credentials.
-func (m *machine) Retrieve() (credentials.Value, error) {
-	return m.RetrieveWithCredContext(nil)
-}
-
-// RetrieveWithCredContext looks for credentials.
-func (m *machine) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
-	hasRole := slices.ContainsFunc(roleVariables, func(name string) bool { return os.Getenv(name) != "" })
-	files := &credentials.FileAWSCredentials{}
-	providers := []credentials.Provider{&credentials.EnvAWS{}, files}
-	refusal := grants.Require(grants.CloudIdentity, "") // a tenant can still read a public bucket
-	if refusal == nil && (hasRole || !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true")) {
-		providers = append(providers, m.role)
+// Retrieve looks for credentials. It reads the environment and the files anew, since they may have been rotated.
+func (m *machine) Retrieve(ctx context.Context) (aws.Credentials, error) {
+	sdk, err := config.LoadDefaultConfig(ctx, config.WithDefaultRegion(cmp.Or(m.region, globalRegion)), config.WithLogger(logging.Nop{}))
+	if err != nil {
+		return aws.Credentials{}, fmt.Errorf("reading the AWS configuration: %w. Check AWS_PROFILE and ~/.aws", err)
 	}
 
-	roleErr := cmp.Or(refusal, errors.New("there are none"))
-	for _, provider := range providers {
-		value, err := provider.RetrieveWithCredContext(cc)
-		if value.AccessKeyID != "" {
-			m.current = provider
-			m.whyAnonymous.Store(nil)
-			return value, nil
-		}
-		if provider == files {
-			if err := checkProfile(err); err != nil {
-				return credentials.Value{}, err
-			}
-		}
-		if provider == m.role && err != nil {
-			roleErr = err
-		}
+	var found aws.Credentials
+	if !aws.IsCredentialsProvider(sdk.Credentials, credentials.StaticCredentialsProvider{}) {
+		err = grants.Require(grants.CloudIdentity, "") // a tenant can still read a public bucket
+	}
+	if err == nil {
+		found, err = sdk.Credentials.Retrieve(ctx)
+	}
+	if err == nil {
+		m.hasSigned = true
+		m.whyAnonymous.Store(nil)
+		return found, nil
 	}
 
-	roleErr = fmt.Errorf("getting the credentials of the machine's role: %w", roleErr)
-	if hasRole || m.current == m.role {
-		return credentials.Value{}, roleErr
+	if _, isOfProcess := errors.AsType[*processcreds.ProviderError](err); isOfProcess {
+		err = errors.New("the credential_process of the profile has failed") // its error may have the secrets that it has printed
 	}
-	m.whyAnonymous.Store(new(roleErr.Error()))
-	return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
+	err = fmt.Errorf("getting the machine's AWS credentials: %w", err)
+
+	isLastResort := aws.IsCredentialsProvider(sdk.Credentials, (*ec2rolecreds.Provider)(nil))
+	if !isLastResort || m.hasSigned {
+		return aws.Credentials{}, err
+	}
+	m.whyAnonymous.Store(new(err.Error()))
+	return aws.Credentials{CanExpire: true, Expires: time.Now().Add(anonymousTime)}, nil
 }
 
 // explain adds to a refusal that its request was anonymous, if that is so.
@@ -90,12 +70,4 @@ func (m *machine) explain(refusal error) error {
 		return refusal
 	}
 	return fmt.Errorf("%w (the request was anonymous, since no keys are set; %s)", refusal, *why)
-}
-
-// credentialsFor returns an access key with its secret, or those of the machine if the key is empty.
-func (m *machine) credentialsFor(accessKey, secretKey string) *credentials.Credentials {
-	if accessKey != "" {
-		return credentials.NewStaticV4(accessKey, secretKey, "")
-	}
-	return credentials.New(m)
 }

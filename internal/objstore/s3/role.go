@@ -2,12 +2,18 @@ package s3
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"slices"
 	"strings"
+	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	awscredentials "github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+	"github.com/aws/smithy-go"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/penstockio/penstock/internal/settingname"
@@ -22,10 +28,10 @@ type Role struct {
 	STSEndpoint string
 }
 
+const globalAddress, globalRegion = "https://sts.amazonaws.com", "us-east-1" // of the STS
+
 // stsOf returns the address of the STS, and the region for which its requests are signed.
 func stsOf(o Options) (address, region string) {
-	const globalAddress, globalRegion = "https://sts.amazonaws.com", "us-east-1"
-
 	store := o.Endpoint
 	if strings.Contains(store, ".amazonaws.com") {
 		store = "" // other stores are their own STS
@@ -43,53 +49,41 @@ func stsOf(o Options) (address, region string) {
 	return address, region
 }
 
-// role provides the credentials of an assumed role. The library can only ask for them with fixed credentials, but those
-// of a machine change. So role looks them up before each request.
+// role provides the credentials of an assumed role.
 type role struct {
-	sts *credentials.STSAssumeRole
-	own *credentials.Credentials
+	options Options
+	own     *credentials.Credentials // with which it asks
 }
 
-func newRole(o Options, own *credentials.Credentials) *role {
-	r := o.Role
-	address, region := stsOf(o)
-	sts := &credentials.STSAssumeRole{
-		Client:      &http.Client{Timeout: credentialsTimeout},
-		STSEndpoint: address,
-		Options: credentials.STSAssumeRoleOptions{
-			RoleARN:         r.ARN,
-			RoleSessionName: cmp.Or(r.Session, "penstock"),
-			ExternalID:      r.ExternalID,
-			DurationSeconds: r.Seconds,
-			Location:        region,
-		},
-	}
-	return &role{sts: sts, own: own}
-}
-
-// IsExpired reports whether the session is near its end.
-func (r *role) IsExpired() bool { return r.sts.IsExpired() }
-
-// Retrieve begins a session.
-func (r *role) Retrieve() (credentials.Value, error) { return r.RetrieveWithCredContext(nil) }
-
-// RetrieveWithCredContext begins a session. It returns a [RoleError] if that fails.
-func (r *role) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+// Retrieve begins a session. It returns a [RoleError] if that fails.
+func (r *role) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	r.own.Expire() // the STS may have refused them as expired
-	own, err := r.own.GetWithContext(cc)
+	own, err := r.own.GetWithContext(nil)
 	if err == nil && own.AccessKeyID == "" {
 		err = fmt.Errorf("there are no credentials to ask with: set %s, or give the machine a role",
 			settingname.Of("aws.access.key.id"))
 	}
 	if err != nil {
-		return credentials.Value{}, r.errorOf(err)
+		return aws.Credentials{}, r.errorOf(err)
 	}
 
-	options := &r.sts.Options
-	options.AccessKey, options.SecretKey, options.SessionToken = own.AccessKeyID, own.SecretAccessKey, own.SessionToken
-	session, err := r.sts.RetrieveWithCredContext(cc)
+	address, region := stsOf(r.options)
+	client := sts.New(sts.Options{
+		BaseEndpoint: &address,
+		Region:       region,
+		Credentials:  awscredentials.NewStaticCredentialsProvider(own.AccessKeyID, own.SecretAccessKey, own.SessionToken),
+		Retryer:      aws.NopRetryer{}, // the caller retries its whole request
+	})
+	wanted := r.options.Role
+	session, err := stscreds.NewAssumeRoleProvider(client, wanted.ARN, func(o *stscreds.AssumeRoleOptions) {
+		o.RoleSessionName = cmp.Or(wanted.Session, "penstock")
+		o.Duration = cmp.Or(time.Duration(wanted.Seconds)*time.Second, time.Hour)
+		if wanted.ExternalID != "" {
+			o.ExternalID = &wanted.ExternalID
+		}
+	}).Retrieve(ctx)
 	if err != nil {
-		return credentials.Value{}, r.errorOf(err)
+		return aws.Credentials{}, r.errorOf(err)
 	}
 	return session, nil
 }
@@ -102,17 +96,12 @@ type RoleError struct {
 
 func (e *RoleError) Unwrap() error { return e.error }
 
-// passingSTSErrors are the codes of the refusals that may go away by themselves.
-var passingSTSErrors = []string{
-	"Throttling", "ThrottlingException", "RequestLimitExceeded", "ExpiredToken", "ServiceUnavailable", "InternalFailure",
-	"InternalError", "STSNotInitialized", "XMinioServerNotInitialized",
-}
-
 func (r *role) errorOf(err error) error {
-	answer, isAnswer := errors.AsType[credentials.ErrorResponse](err)
-	isFinal := isAnswer && !slices.Contains(passingSTSErrors, answer.STSError.Code)
+	refusal, isRefusal := errors.AsType[smithy.APIError](err)
+	isFinal := isRefusal && refusal.ErrorCode() != "ExpiredToken" && !retry.NewStandard().IsErrorRetryable(err)
 
-	err = fmt.Errorf("assuming role %s at %s: %w", r.sts.Options.RoleARN, r.sts.STSEndpoint, err)
+	address, _ := stsOf(r.options)
+	err = fmt.Errorf("assuming role %s at %s: %w", r.options.Role.ARN, address, err)
 	if isFinal {
 		err = fmt.Errorf("%w; check the connector's own credentials, that the role trusts them, and its external id", err)
 	}

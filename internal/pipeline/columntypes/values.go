@@ -10,8 +10,7 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -52,7 +51,7 @@ func (t *Type) AppendValue(dst []byte, text string) ([]byte, error) {
 
 	case k == table.UUID:
 		usual := tablescan.AsUUID.Normalizer()(nil, []byte(text))
-		if id, err := uuid.ParseBytes(usual); err != nil || id.String() != string(usual) {
+		if id, err := uuid.Parse(string(usual)); err != nil || id.String() != string(usual) {
 			return nil, errors.New("it is no UUID")
 		}
 		return append(dst, usual...), nil

@@ -21,7 +21,7 @@ type reader struct {
 }
 
 func newReader(session Session, t *Table, rowsPerSecond int) *reader {
-	return &reader{session, t, tableread.Throttle{RowsPerSecond: rowsPerSecond, Due: time.Now()}}
+	return &reader{session, t, tableread.NewThrottle(rowsPerSecond, time.Now())}
 }
 
 func (r *reader) inTransaction(ctx context.Context, read func(context.Context) error) error {

@@ -256,7 +256,7 @@ func (s *scanSession) read(
 	}
 	s.encoder = encoder
 
-	pace := tableread.Throttle{RowsPerSecond: rowsPerSecond, Due: time.Now()}
+	pace := tableread.NewThrottle(rowsPerSecond, time.Now())
 	defer pace.Settle(ctx)
 	offer := func(encoded streamformat.Change) error {
 		texts, err := encoder.RowWithOriginals(encoded.Row, encoded.Originals)

@@ -103,7 +103,9 @@ var within = map[string][]string{
 }
 
 // everywhere lists the helpers that every package may import.
-var everywhere = []string{"internal/wait", "internal/limits/shorten", "internal/settingname", "internal/format/textfile"}
+var everywhere = []string{
+	"internal/wait", "internal/throttle", "internal/localfile", "internal/limits/shorten", "internal/settingname", "internal/format/textfile",
+}
 
 // importers lists the other shared packages, each with the layers that may import it. A folder includes the layers
 // within it.
@@ -169,6 +171,8 @@ var outside = []string{"internal", "bench", "examples", "tools", "docs", "deploy
 
 // banned names what no package of ours may link, and why.
 var banned = map[string]string{
+	"github.com/google/uuid":                              "use the standard uuid",
+	"gopkg.in/yaml.v3":                                    "archived; use go.yaml.in/yaml/v4",
 	"github.com/elastic/go-elasticsearch/v8":              "the root package compiles for minutes; use esapi over elastic-transport-go",
 	"github.com/elastic/go-elasticsearch/v8/esutil":       "compiles for minutes and loses items; we write our own bulk",
 	"github.com/hamba/avro/v2":                            "archived with open CVEs; goavro is the Avro library",

@@ -8,7 +8,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
-	"syscall"
+
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 // Linux uses ports from 32768 on for outgoing connections. A port below them stays free while a test restarts its server.
@@ -62,7 +63,7 @@ func lockPort(port int) bool {
 	if err != nil {
 		panic(fmt.Sprintf("testenv: locking port %d: %v", port, err))
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := localfile.TryLock(f); err != nil {
 		_ = f.Close()
 		return false
 	}

@@ -8,8 +8,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"sync"
-	"syscall"
 
+	"github.com/penstockio/penstock/internal/localfile"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
@@ -68,7 +68,7 @@ func provide(path, folder string) error {
 		return err
 	}
 	defer lock.Close()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+	if err := localfile.Lock(lock); err != nil {
 		return fmt.Errorf("locking %s: %w", lock.Name(), err)
 	}
 

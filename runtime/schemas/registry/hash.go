@@ -4,8 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strconv"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/penstockio/penstock/runtime/schemas"
 )

@@ -11,8 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/access"
@@ -153,7 +152,7 @@ func (b *rebuilder) planReload(ctx context.Context, name string, request api.Rel
 	}
 
 	r.config["topics"] = strings.Join(chosen, ",")
-	r.config[connectapi.RebuildIDKey] = time.Now().UTC().Format(reloadTimeLayout) + uuid.NewString()[:6]
+	r.config[connectapi.RebuildIDKey] = time.Now().UTC().Format(reloadTimeLayout) + uuid.New().String()[:6]
 	r.config[connectapi.RebuildForceKey] = strconv.FormatBool(request.Force)
 	r.config[connectapi.RebuildOfKey] = name
 	runtime.SetLoaderSkipping(r.config, request.SkipBadRecords)

@@ -7,10 +7,9 @@ import (
 	"errors"
 	"regexp"
 	"slices"
+	"uuid"
 
 	"github.com/penstockio/penstock/worker/topics"
-
-	"github.com/google/uuid"
 
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/errs"
@@ -40,7 +39,7 @@ func (s *signaler) Signal(ctx context.Context, name string, signal api.Signal) (
 		return api.SignalInfo{}, err
 	}
 
-	signal.ID = cmp.Or(signal.ID, uuid.NewString())
+	signal.ID = cmp.Or(signal.ID, uuid.New().String())
 	value, err := json.Marshal(signalRecord{Signal: signal, Channel: "rest"})
 	if err != nil {
 		return api.SignalInfo{}, err

@@ -144,7 +144,7 @@ func New(o Options, d Data, logger *slog.Logger, registerer prometheus.Registere
 		options: o,
 		logger:  logger,
 		clock:   clock{wall: o.Now, since: o.Since},
-		limiter: rateLimiter{bytesPerSecond: o.MaintenanceRate},
+		limiter: newRateLimiter(o.MaintenanceRate),
 	}
 
 	m := &Maintainer{common: c}
@@ -159,7 +159,7 @@ func New(o Options, d Data, logger *slog.Logger, registerer prometheus.Registere
 	}
 	m.evictor = &evictor{common: c, relocator: m.relocator, isAllRemote: map[batches.Segment]bool{}}
 	m.retention = &retention{common: c}
-	m.scrubber = &scrubber{common: c, limiter: rateLimiter{bytesPerSecond: o.ScrubRate}}
+	m.scrubber = &scrubber{common: c, limiter: newRateLimiter(o.ScrubRate)}
 	m.reserve = &reserveKeeper{common: c}
 	c.metrics = newMetrics(registerer, m)
 	return m

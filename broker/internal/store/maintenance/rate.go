@@ -2,42 +2,25 @@ package maintenance
 
 import (
 	"context"
-	"sync"
 	"time"
 
-	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/internal/throttle"
 )
 
 // rateLimiter bounds how many bytes a second background work reads and writes, so that clients don't wait for the disk.
 // It is safe for concurrent use.
-type rateLimiter struct {
-	bytesPerSecond int64 // 0 or less: no limit
+type rateLimiter struct{ bytes *throttle.Throttle }
 
-	mu       sync.Mutex
-	freeFrom time.Time // when enough time has passed for all bytes so far, at the rate
+// newRateLimiter returns a limiter, which has no limit unless bytesPerSecond is positive.
+func newRateLimiter(bytesPerSecond int64) rateLimiter {
+	const burst = 5 * time.Millisecond // makes up for a sleep that has taken too long
+	return rateLimiter{throttle.New(bytesPerSecond, burst, time.Now())}
 }
-
-// minWait is the shortest wait. Shorter ones add up until it is worth it to wait.
-const minWait = 5 * time.Millisecond
 
 // wait is called before some bytes are read or written. It waits until enough time has passed for all bytes of earlier
 // calls, not for these: a large piece makes the next call wait.
-func (l *rateLimiter) wait(ctx context.Context, bytes int) error {
-	if err := ctx.Err(); err != nil || l.bytesPerSecond <= 0 {
-		return err
-	}
-
-	l.mu.Lock()
-	now := time.Now()
-	if l.freeFrom.Before(now) {
-		l.freeFrom = now
-	}
-	pause := l.freeFrom.Sub(now)
-	l.freeFrom = l.freeFrom.Add(time.Duration(float64(bytes) / float64(l.bytesPerSecond) * float64(time.Second)))
-	l.mu.Unlock()
-
-	if pause < minWait || wait.Sleep(ctx, pause) {
-		return nil
-	}
-	return ctx.Err()
+func (l rateLimiter) wait(ctx context.Context, bytes int) error {
+	err := l.bytes.Wait(ctx)
+	l.bytes.Take(bytes)
+	return err
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func TestRateLimiterAddsUpSmallPieces(t *testing.T) {
-	l := rateLimiter{bytesPerSecond: 1 << 20}
+	l := newRateLimiter(1 << 20)
 
 	began := time.Now()
 	for range 1000 { // 200 KiB in all
@@ -26,7 +26,7 @@ func TestRateLimiterAddsUpSmallPieces(t *testing.T) {
 }
 
 func TestLargePieceDelaysTheNextOne(t *testing.T) {
-	l := rateLimiter{bytesPerSecond: 1 << 20}
+	l := newRateLimiter(1 << 20)
 	if err := l.wait(t.Context(), 1<<30); err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func TestLargePieceDelaysTheNextOne(t *testing.T) {
 }
 
 func TestRateLimiterWithoutLimit(t *testing.T) {
-	l := rateLimiter{bytesPerSecond: -1}
+	l := newRateLimiter(-1)
 	for range 2 {
 		if err := l.wait(t.Context(), 1<<40); err != nil {
 			t.Fatal(err)

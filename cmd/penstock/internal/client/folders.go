@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/internal/installation"
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 var urlScheme = regexp.MustCompile(`^[a-z][a-z0-9+]*://`)
@@ -44,7 +44,7 @@ func MakeTemporaryFolder(parent, pattern string) (folder string, remove func(), 
 	lock := func(folder string) (*os.File, error) {
 		f, err := os.Open(folder)
 		if err == nil {
-			err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+			err = localfile.TryLock(f)
 		}
 		return f, err
 	}

@@ -15,10 +15,11 @@ import (
 	"slices"
 	"strings"
 
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/penstockio/penstock/cmd/penstock/internal/exit"
 	"github.com/penstockio/penstock/internal/format/textfile"
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 const (
@@ -142,19 +143,7 @@ func (f *ContextFile) Write() error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
-
-	temporary, err := os.CreateTemp(filepath.Dir(path), "contexts")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(temporary.Name())
-	if err := errors.Join(WriteYAML(temporary, f), temporary.Close()); err != nil {
-		return err
-	}
-	return os.Rename(temporary.Name(), path)
+	return localfile.Replace(path, func(w io.Writer) error { return WriteYAML(w, f) })
 }
 
 // ListContextNames returns the sorted names of the user's contexts.

@@ -17,6 +17,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
+	"github.com/penstockio/penstock/internal/localfile"
 	"github.com/penstockio/penstock/internal/objstore"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
@@ -109,10 +110,7 @@ func (t *Target) step(s *replica.Step, change func(parts []string) ([]string, er
 
 	path := t.statePath(s.Table.Name)
 	text, _ := json.Marshal(stagedTable{s.State, parts}) // texts and numbers always can be
-	if err := os.WriteFile(path+".new", text, 0o600); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".new", path); err != nil {
+	if err := localfile.Write(path, text); err != nil {
 		return err
 	}
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 const (
@@ -88,7 +89,7 @@ func moveFolder(from, to string) error {
 	case err != nil:
 		return fmt.Errorf("renaming %s to %s: %w", from, to, err)
 	}
-	return filestore.SyncFolder(filepath.Dir(to))
+	return localfile.SyncFolder(filepath.Dir(to))
 }
 
 // lock keeps other tasks out of a folder.
@@ -97,7 +98,7 @@ func lock(path string) (unlock func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := localfile.TryLock(folder); err != nil {
 		return nil, errors.Join(fmt.Errorf("%w: %w", replica.ErrConflict, err), folder.Close())
 	}
 	return func() { _ = folder.Close() }, nil

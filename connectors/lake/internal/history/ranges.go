@@ -11,8 +11,8 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connectors/internal/filestore"
 	"github.com/penstockio/penstock/connectors/lake/internal/encoding"
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 // The writers of a load put their files into loadFolder, where readers don't look. A commit first stores a state that lists the
@@ -92,7 +92,7 @@ func (w *rangeWriter) Commit(context.Context) ([]byte, error) {
 	if err := w.endFile(); err != nil || len(w.files) == 0 {
 		return nil, err
 	}
-	if err := errors.Join(filestore.SyncFolder(w.folder), filestore.SyncFolder(filepath.Dir(w.folder))); err != nil {
+	if err := errors.Join(localfile.SyncFolder(w.folder), localfile.SyncFolder(filepath.Dir(w.folder))); err != nil {
 		return nil, err
 	}
 
@@ -167,5 +167,5 @@ func moveLoaded(folder string, s storedState) error {
 	if !hasMoved {
 		return nil
 	}
-	return filestore.SyncFolder(folder)
+	return localfile.SyncFolder(folder)
 }

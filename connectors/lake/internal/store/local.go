@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
+	"github.com/penstockio/penstock/internal/localfile"
 	"github.com/penstockio/penstock/internal/objstore"
 )
 
@@ -101,7 +102,7 @@ func (s *Local) Open(_ context.Context, path string) (File, error) {
 	}
 
 	dir := filepath.Dir(path)
-	if err := errors.Join(s.makeDurableFolder(dir), filestore.SyncFolder(dir)); err != nil {
+	if err := errors.Join(s.makeDurableFolder(dir), localfile.SyncFolder(dir)); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 
@@ -185,7 +186,7 @@ func (s *Local) makeDurableFolder(dir string) error {
 	if err := filestore.MakeFolders(dir, 0o755); err != nil {
 		return err
 	}
-	if err := filestore.SyncFolder(parent); err != nil {
+	if err := localfile.SyncFolder(parent); err != nil {
 		return err
 	}
 

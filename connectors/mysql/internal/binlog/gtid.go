@@ -2,17 +2,17 @@ package binlog
 
 import (
 	"strconv"
+	"uuid"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
-	"github.com/google/uuid"
 )
 
 // GTID identifies a transaction on all servers that replicate it. The zero value means that it has none.
 type GTID struct {
 	number uint64
 
-	uuid uuid.UUID // MySQL
+	uuid [16]byte // MySQL; go-mysql has its own type for it
 	tag  mysql.Tag
 
 	isMariaDB      bool
@@ -29,7 +29,7 @@ func (g GTID) Source() string {
 	if g.isMariaDB {
 		return strconv.FormatUint(uint64(g.domain), 10) + "-" + strconv.FormatUint(uint64(g.server), 10)
 	}
-	return g.uuid.String()
+	return uuid.UUID(g.uuid).String()
 }
 
 // String returns the GTID as the server writes it, or "" for the zero value.
@@ -88,7 +88,7 @@ func (t *Transaction) readMySQLGTID(e *Event) (err error) {
 		return err
 	}
 
-	t.GTID = GTID{uuid: uuid.UUID(event.SID), tag: event.Tag, number: uint64(event.GNO)}
+	t.GTID = GTID{uuid: [16]byte(event.SID), tag: event.Tag, number: uint64(event.GNO)}
 	t.CommitMicros = int64(event.OriginalCommitTimestamp)
 	return nil
 }

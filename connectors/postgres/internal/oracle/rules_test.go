@@ -9,8 +9,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/penstockio/penstock/connectors/internal/debeziumtest"
 )
@@ -59,7 +58,7 @@ var rules = []debeziumtest.Rule{
 	}),
 
 	allow("Defaults", "field/(serial|uuid|date|timestamp|timestamptz)/default", func(d difference) bool {
-		isMadeUp := d.Theirs == "0" || strings.HasPrefix(d.TheirText(), "1970-01-01") || d.Theirs == uuid.Nil.String()
+		isMadeUp := d.Theirs == "0" || strings.HasPrefix(d.TheirText(), "1970-01-01") || d.Theirs == uuid.Nil().String()
 		return isMadeUp && d.Ours == nil && d.OurSibling("optional") == true
 	}),
 	allow("Defaults", "field/text/default|row/text", pairs("it/it's")),

@@ -12,8 +12,7 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -191,7 +190,7 @@ func (e *Encoder) appendConverted(dst []byte, v connectapi.Value) ([]byte, error
 
 func writeUUID(text []byte) ([]byte, error) {
 	cell := tablescan.AsUUID.Normalizer()(nil, text)
-	if !isUsualUUID(cell) || uuid.Validate(string(cell)) != nil {
+	if !isUsualUUID(cell) || new(uuid.UUID).UnmarshalText(cell) != nil {
 		return nil, errNoUUID
 	}
 	return cell, nil

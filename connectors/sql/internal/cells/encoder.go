@@ -11,8 +11,7 @@ import (
 	"strconv"
 	"time"
 	"unicode/utf8"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -197,7 +196,8 @@ func (e *Encoder) appendBytesOrText(dst, value []byte) ([]byte, error) {
 	case f.Kind == table.Bytes && holdsUUIDs && len(value) == len(uuid.UUID{}):
 		return append(dst, uuid.UUID(value).String()...), nil
 	case f.Kind == table.UUID && holds16Bytes:
-		id, err := uuid.ParseBytes(value)
+		var id uuid.UUID
+		err := id.UnmarshalText(value)
 		return append(dst, id[:]...), err
 	case f.IsInferred && !f.IsJSONText() && c.Kind == table.Bytes: // JSON has bytes in base64
 		return base64.StdEncoding.AppendDecode(dst, value)

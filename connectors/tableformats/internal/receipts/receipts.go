@@ -11,14 +11,14 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/tableformats/internal/progress"
 	"github.com/penstockio/penstock/connectors/tableformats/internal/settings"
 	"github.com/penstockio/penstock/connectors/tableformats/internal/status"
 	"github.com/penstockio/penstock/connectors/tableformats/internal/tables"
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 // A table that is restored from a backup, or dropped, while it has no writer has forgotten what it has lost. So a task notes each
@@ -109,30 +109,13 @@ func (r *Receipts) read(path string) {
 func (r *Receipts) Save(table string, id uuid.UUID, p *progress.Progress) {
 	content, _ := json.Marshal(receipt{receiptVersion, table, id, p.Topics}) // can't fail for these types
 
-	err := replaceFile(r.path(table), content)
+	err := localfile.Write(r.path(table), content)
 	r.isOwn[table] = err == nil
 	if err != nil && !r.hasFailed {
 		r.hasFailed = true
 		r.Log.Warn("commits can't be noted in iceberg.index.dir, so a table that is restored from a backup "+
 			"while it gets no records may go unnoticed", "error", err)
 	}
-}
-
-func replaceFile(path string, content []byte) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
-	file, err := os.CreateTemp(filepath.Dir(path), "new-")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file.Name())
-
-	_, err = file.Write(content)
-	if err := errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	return os.Rename(file.Name(), path)
 }
 
 // CheckSome checks a few receipts, so that thousands of tables do not hold up a commit.
@@ -164,7 +147,7 @@ func (r *Receipts) Check(ctx context.Context, table string) {
 		return // the table's writer meets the error too, and reports it
 	}
 
-	wasDropped := err != nil || noted.UUID != uuid.Nil && noted.UUID != t.Metadata().TableUUID()
+	wasDropped := err != nil || noted.UUID != uuid.Nil() && noted.UUID != uuid.UUID(t.Metadata().TableUUID())
 	for tp, had := range passed {
 		if !present.Covers(tp, had.Next-1, had.History) {
 			r.HasLost[table] = true

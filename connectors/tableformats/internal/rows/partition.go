@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
-	"github.com/google/uuid"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/format/avroname"

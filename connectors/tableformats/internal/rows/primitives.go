@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+	"uuid"
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/apache/iceberg-go"
-	"github.com/google/uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
@@ -195,7 +195,8 @@ func planString(column iceberg.Type) convertFunc {
 		}
 	case types.UUID:
 		return func(dst []byte, v connectapi.Value) ([]byte, error) {
-			id, err := uuid.ParseBytes(v.Encoded())
+			var id uuid.UUID
+			err := id.UnmarshalText(v.Encoded())
 			return append(dst, id[:]...), err
 		}
 	case types.TimestampTz:

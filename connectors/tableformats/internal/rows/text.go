@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
-	"github.com/google/uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 )

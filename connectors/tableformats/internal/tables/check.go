@@ -8,9 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"uuid"
 
 	iceio "github.com/apache/iceberg-go/io"
-	"github.com/google/uuid"
 
 	"github.com/penstockio/penstock/connectors/tableformats/internal/objects"
 	"github.com/penstockio/penstock/internal/objstore"
@@ -32,7 +32,7 @@ func CheckStorage(ctx context.Context, location string, properties map[string]st
 	if err != nil {
 		return fmt.Errorf("opening %s: %w", location, err)
 	}
-	path := strings.TrimSuffix(location, "/") + "/penstock-check-" + uuid.NewString()
+	path := strings.TrimSuffix(location, "/") + "/penstock-check-" + uuid.New().String()
 	return probe(ctx, storage.(iceio.WriteFileIO), path, storage.Remove)
 }
 
@@ -48,7 +48,7 @@ func CheckCommits(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	return objstore.CheckConditions(ctx, warehouse.Connection, warehouse.Folder.Prefix()+"penstock-check-"+uuid.NewString())
+	return objstore.CheckConditions(ctx, warehouse.Connection, warehouse.Folder.Prefix()+"penstock-check-"+uuid.New().String())
 }
 
 // CheckStorage returns an error unless the data files of the table can be written, read and removed.

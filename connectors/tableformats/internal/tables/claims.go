@@ -7,8 +7,9 @@ import (
 	"os"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
+
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 // A catalog in a folder commits by renaming a file to a claim, and that to the metadata file. The library takes a claim for abandoned
@@ -26,7 +27,7 @@ func (fs syncedFS) claim(ctx context.Context, from, to string) error {
 	if err != nil {
 		return err
 	}
-	_ = syscall.Flock(int(file.Fd()), syscall.LOCK_EX) // without locks, Stat finds none abandoned
+	_ = localfile.Lock(file) // without locks, Stat finds none abandoned
 
 	if err := fs.LocalFS.RenameNoReplace(ctx, from, to); err != nil {
 		return errors.Join(err, file.Close())
@@ -62,7 +63,7 @@ func (fs syncedFS) Stat(ctx context.Context, name string) (iofs.FileInfo, error)
 		return nil, err
 	}
 	defer func() { _ = file.Close() }()
-	if isFree := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil; isFree {
+	if isFree := localfile.TryLock(file) == nil; isFree {
 		return abandonedClaim{info}, nil
 	}
 	return info, nil

@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"github.com/apache/iceberg-go/catalog/hadoop"
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 )
 
 // A catalog in a local folder commits a version, and then writes its number into the hint. The library lists the versions, but
@@ -73,7 +73,7 @@ func (fs syncedFS) advanceHint(ctx context.Context, folder string, number int) e
 			return nil
 		}
 
-		temporary := filepath.Join(folder, uuid.NewString()+"-version-hint.temp")
+		temporary := filepath.Join(folder, uuid.New().String()+"-version-hint.temp")
 		err := fs.WriteFile(ctx, temporary, []byte(strconv.Itoa(number)))
 		if err == nil {
 			err = os.Rename(temporary, filepath.Join(folder, hintName))

@@ -14,6 +14,7 @@ import (
 	iceio "github.com/apache/iceberg-go/io"
 
 	"github.com/penstockio/penstock/connectors/internal/filestore"
+	"github.com/penstockio/penstock/internal/localfile"
 )
 
 // The library's local file system does not sync, so a power cut could leave a commit that names empty files (I2).
@@ -78,7 +79,7 @@ func (fs syncedFS) RenameNoReplace(ctx context.Context, from, to string) error {
 	if err := fs.LocalFS.RenameNoReplace(ctx, from, to); err != nil {
 		return err
 	}
-	return filestore.SyncFolder(filepath.Dir(LocalFolder(to)))
+	return localfile.SyncFolder(filepath.Dir(LocalFolder(to)))
 }
 
 type syncedFile struct {
@@ -89,7 +90,7 @@ func (f syncedFile) Close() error {
 	if err := errors.Join(f.Sync(), f.File.Close()); err != nil || temporaryName.MatchString(filepath.Base(f.Name())) {
 		return err
 	}
-	return filestore.SyncFolder(filepath.Dir(f.Name()))
+	return localfile.SyncFolder(filepath.Dir(f.Name()))
 }
 
 // temporaryName matches the files that a catalog in a folder renames at once, so that their first names need not be durable.

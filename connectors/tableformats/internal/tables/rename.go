@@ -6,12 +6,12 @@ import (
 	iofs "io/fs"
 	"path"
 	"strings"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog"
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 )
 
 // CanRename reports whether it is worth asking the catalog to rename a table. In a folder, the name is the location.
@@ -69,4 +69,4 @@ func (t *Table) LeaveSharedFolder(ctx context.Context) error {
 	return t.Update(ctx, []table.Update{table.NewSetLocationUpdate(t.Location() + uniqueSuffix())})
 }
 
-func uniqueSuffix() string { return "-" + uuid.NewString()[:8] }
+func uniqueSuffix() string { return "-" + uuid.New().String()[:8] }

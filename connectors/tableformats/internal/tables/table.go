@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 
 	"github.com/penstockio/penstock/internal/objstore/traffic"
 )
@@ -122,7 +122,7 @@ func (t *Table) FilePrefix() string {
 }
 
 func (t *Table) newFileName(extension string) string {
-	return t.FilePrefix() + t.namePrefix + uuid.NewString() + extension
+	return t.FilePrefix() + t.namePrefix + uuid.New().String() + extension
 }
 
 // Alter sets properties, and makes a schema the current one unless it is nil. It fails if the table's schema has changed.

@@ -4,8 +4,7 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
@@ -79,7 +78,7 @@ func (w *Writer) settleEarlyDeletes(ctx context.Context, isDue func(since time.T
 		return err
 	}
 
-	if w.uuid != uuid.Nil {
+	if w.uuid != uuid.Nil() {
 		return w.writeEarlyDeletes(ctx)
 	}
 	if isDue(w.earlyDeletes[0].since) {

@@ -3,8 +3,7 @@ package writers
 import (
 	"context"
 	"fmt"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connectors/tableformats/internal/buffers"
@@ -41,7 +40,7 @@ func (t *Set) LeaveOut(ctx context.Context, topic string, e *rowops.Event) error
 
 // noteGap notes in the table that a record is left out. It does so once, and before the record's offset is reported.
 func (w *Writer) noteGap(ctx context.Context, e *rowops.Event) error {
-	isMissing := w.progress != nil && w.uuid == uuid.Nil
+	isMissing := w.progress != nil && w.uuid == uuid.Nil()
 	if !w.set.watchesGaps || w.hasGaps || isMissing {
 		return nil
 	}

@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
@@ -85,7 +84,7 @@ func (w *Writer) shapeOf(ctx context.Context, e *rowops.Event) (*shape, error) {
 	}
 
 	// A table that is missing may be created by another task at any time.
-	if w.uuid != uuid.Nil && !w.has(e) {
+	if w.uuid != uuid.Nil() && !w.has(e) {
 		w.remember(id, s, e)
 	}
 	return s, nil

@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	toolkit "github.com/penstockio/penstock/connect-api/table"
@@ -65,12 +64,12 @@ func (w *Writer) write(ctx context.Context, e *rowops.Event) error {
 	switch {
 	case err != nil:
 		return err
-	case w.uuid != uuid.Nil && len(w.earlyDeletes) > 0:
+	case w.uuid != uuid.Nil() && len(w.earlyDeletes) > 0:
 		if err := w.writeEarlyDeletes(ctx); err != nil {
 			return err
 		}
 		return w.write(ctx, e)
-	case s.isIgnored && w.uuid == uuid.Nil && e.Operation == rowops.DeleteRow && !w.isPlainTombstone(e):
+	case s.isIgnored && w.uuid == uuid.Nil() && e.Operation == rowops.DeleteRow && !w.isPlainTombstone(e):
 		w.keepEarlyDelete(e)
 		return nil
 	case s.isIgnored:
@@ -219,7 +218,7 @@ func (w *Writer) addToBuffer(s *shape, e *rowops.Event, lacks *buffers.LeftOut) 
 func (w *Writer) load(ctx context.Context) (*tables.Table, error) {
 	t, err := w.set.Catalog.Load(ctx, w.Name, w.Branch)
 	switch {
-	case errors.Is(err, tables.ErrNoSuchTable) && w.uuid == uuid.Nil:
+	case errors.Is(err, tables.ErrNoSuchTable) && w.uuid == uuid.Nil():
 		w.progress = &progress.Progress{}
 		return nil, nil
 	case errors.Is(err, tables.ErrNoSuchTable):
@@ -238,7 +237,7 @@ func (w *Writer) replacedError(what string) error {
 
 // follow takes over what the writer needs from a version of the table, and drops the records that the table has.
 func (w *Writer) follow(t *tables.Table) error {
-	if id := t.Metadata().TableUUID(); w.uuid != uuid.Nil && w.uuid != id {
+	if id := uuid.UUID(t.Metadata().TableUUID()); w.uuid != uuid.Nil() && w.uuid != id {
 		return w.replacedError("replaced by another one")
 	}
 	stored, err := progress.Read(t, w.Settings)
@@ -256,7 +255,7 @@ func (w *Writer) follow(t *tables.Table) error {
 			"table %s was rolled back, and iceberg.tables.on-rollback is continue. It lacks the records that it has lost, "+
 				"unless the offsets were reset", w.Name)
 	}
-	w.uuid, w.progress = t.Metadata().TableUUID(), stored
+	w.uuid, w.progress = uuid.UUID(t.Metadata().TableUUID()), stored
 	w.hasGaps = t.Properties()[w.gapsProperty()] != ""
 
 	source, spec := schemas.ReadSourceSchema(t, w.Settings), t.Metadata().DefaultPartitionSpec()

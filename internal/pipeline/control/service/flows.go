@@ -9,8 +9,7 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -408,7 +407,7 @@ func (s *flowSet) send(ctx context.Context, source map[string]string, signals ..
 	defer cancel()
 
 	for _, signal := range signals {
-		record := map[string]any{"id": uuid.NewString(), "type": streamformat.SignalType, "data": signal, "channel": "rest"}
+		record := map[string]any{"id": uuid.New().String(), "type": streamformat.SignalType, "data": signal, "channel": "rest"}
 		value, err := json.Marshal(record)
 		if err != nil {
 			return err

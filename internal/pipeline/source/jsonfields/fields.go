@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/tidwall/gjson"
 
 	"github.com/penstockio/penstock/connect-api/table"
@@ -221,8 +221,8 @@ func classifyBinary(encoded, subtype string) (table.Kind, string) {
 		return table.JSON, ""
 	}
 
-	if id, err := uuid.FromBytes(data); err == nil && subtype == uuidSubtype {
-		return table.UUID, id.String()
+	if subtype == uuidSubtype && len(data) == len(uuid.UUID{}) {
+		return table.UUID, uuid.UUID(data).String()
 	}
 	return table.Bytes, hex.EncodeToString(data)
 }

@@ -393,11 +393,11 @@ func (r *rangeRead) readChunk(ctx context.Context, members []*rangeMember, watch
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, large.MaxTime, errOverdue)
 		defer cancel()
-		r.pace = Throttle{RowsPerSecond: (rate + large.Readers - 1) / large.Readers, Due: began}
+		r.pace = NewThrottle((rate+large.Readers-1)/large.Readers, began)
 	} else if readers := max(large.Readers, 1); start.Last != nil && r.request.Stretch > 1 {
-		r.pace = Throttle{RowsPerSecond: (rate + readers - 1) / readers, Due: began}
+		r.pace = NewThrottle((rate+readers-1)/readers, began)
 	} else if start.Last == nil { // shorter ranges are throttled by the time between them
-		r.pace = Throttle{RowsPerSecond: rate, Due: began}
+		r.pace = NewThrottle(rate, began)
 	}
 
 	err := Yielding(ctx, watcher, func(ctx context.Context, hasLock func()) error {

@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/scopes"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
-	"github.com/penstockio/penstock/internal/wait"
+	"github.com/penstockio/penstock/internal/throttle"
 )
 
 // Layout describes how the values of a row are encoded. It does not change once rows refer to it.
@@ -108,28 +108,31 @@ var (
 	ErrOtherOrder    = errors.New("its key has another order than when its load began")
 )
 
-// Throttle limits the rows that are read per second. It allows no burst after a slow period.
+// stepsPerSecond is how often a throttled read waits.
+const stepsPerSecond = 10
+
+// Throttle limits the rows that are read per second. The zero value has no limit.
 type Throttle struct {
-	RowsPerSecond int // 0: there is no limit
-	rows          int
-	Due           time.Time // when the read began, or last waited
+	RowsPerSecond int
+	bucket        *throttle.Throttle
+	rows          int // since the last wait
+}
+
+// NewThrottle returns the throttle for a read that has begun at some time. With 0 rows per second, it has no limit.
+func NewThrottle(rowsPerSecond int, began time.Time) Throttle {
+	return Throttle{RowsPerSecond: rowsPerSecond, bucket: throttle.New(int64(rowsPerSecond), time.Second/stepsPerSecond, began)}
 }
 
 // Wait is called for each row.
 func (t *Throttle) Wait(ctx context.Context) {
-	const stepsPerSecond = 10
-	if t.rows++; t.RowsPerSecond <= 0 || t.rows*stepsPerSecond < t.RowsPerSecond {
-		return
+	if t.rows++; t.RowsPerSecond > 0 && t.rows*stepsPerSecond >= t.RowsPerSecond {
+		t.Settle(ctx)
 	}
-	t.Settle(ctx)
 }
 
 // Settle waits for the time of all rows so far. Without it, many short reads would exceed the limit.
 func (t *Throttle) Settle(ctx context.Context) {
-	if t.RowsPerSecond <= 0 {
-		return
-	}
-
-	wait.Sleep(ctx, time.Until(t.Due.Add(time.Duration(t.rows)*time.Second/time.Duration(t.RowsPerSecond))))
-	t.rows, t.Due = 0, time.Now()
+	t.bucket.Take(t.rows)
+	t.rows = 0
+	_ = t.bucket.Wait(ctx) // the read itself notices that ctx has ended
 }
