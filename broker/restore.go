@@ -12,7 +12,7 @@ import (
 
 	"github.com/penstockio/penstock/broker/backup"
 	"github.com/penstockio/penstock/broker/disk"
-	"github.com/penstockio/penstock/broker/internal/tiered"
+	"github.com/penstockio/penstock/broker/internal/bucketlog"
 )
 
 // restoringFile is in a data directory until its restore is complete. No broker serves clients from it meanwhile.
@@ -87,7 +87,7 @@ func (r Restore) runFromTier(ctx context.Context, log *slog.Logger) (Restored, e
 	defer objects.Close()
 
 	var restored Restored
-	fromTier := tiered.Restore{Store: objects, Path: r.DataDir, AcceptsDamage: r.Repair != nil, Undo: r.removeData}
+	fromTier := bucketlog.Restore{Store: objects, Path: r.DataDir, AcceptsDamage: r.Repair != nil, Undo: r.removeData}
 	if fromTier.Repair = r.Repair; r.Repair == nil {
 		fromTier.Repair = func() error {
 			log.Warn("repeating the repair of an earlier restore with --repair: what that has given up stays lost")

@@ -7,13 +7,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/penstockio/penstock/broker/internal/tiered"
+	"github.com/penstockio/penstock/broker/internal/bucketlog"
 	"github.com/penstockio/penstock/internal/test/memorystore"
 )
 
 func acquireLease(t *testing.T, bucket *memorystore.Store) *Lease {
 	t.Helper()
-	lease, err := tiered.Acquire(t.Context(), bucket, LeaseOptions{Term: time.Hour})
+	lease, err := bucketlog.Acquire(t.Context(), bucket, LeaseOptions{Term: time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}

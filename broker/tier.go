@@ -8,9 +8,9 @@ import (
 	"math"
 	"time"
 
+	"github.com/penstockio/penstock/broker/internal/bucketlog"
 	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/broker/internal/store"
-	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/broker/topic"
 	"github.com/penstockio/penstock/internal/objstore/s3"
@@ -113,8 +113,8 @@ var tierKeys = []Key{
 }
 
 // tierOptions returns the options of tiered storage. They have no store if it is off.
-func tierOptions(dataDir string, values settings) (tiered.Options, error) {
-	o := tiered.Options{
+func tierOptions(dataDir string, values settings) (bucketlog.Options, error) {
+	o := bucketlog.Options{
 		UploadInterval: values.duration(tierUploadMs),
 		UploadBytes:    values.number(tierUploadBytes),
 		CacheBytes:     values.number(tierCacheBytes),
@@ -204,16 +204,16 @@ type TierStatus struct {
 
 // InspectTier returns the status of the tiered storage that the settings of a broker name. The broker may be running.
 func InspectTier(ctx context.Context, settings map[string]string) (TierStatus, error) {
-	return inspectTier(ctx, settings, tiered.Inspect)
+	return inspectTier(ctx, settings, bucketlog.Inspect)
 }
 
 // VerifyTier is InspectTier, but downloads and checks all data.
 func VerifyTier(ctx context.Context, settings map[string]string) (TierStatus, error) {
-	return inspectTier(ctx, settings, tiered.Verify)
+	return inspectTier(ctx, settings, bucketlog.Verify)
 }
 
 func inspectTier(
-	ctx context.Context, settings map[string]string, inspect func(context.Context, tierstore.Store) (tiered.Status, error),
+	ctx context.Context, settings map[string]string, inspect func(context.Context, tierstore.Store) (bucketlog.Status, error),
 ) (TierStatus, error) {
 	objects, err := openTierStore("", settings)
 	if err != nil {

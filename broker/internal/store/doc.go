@@ -33,7 +33,7 @@
 //     and scrubbing.
 //   - broker/repair verifies and repairs the data of a stopped broker.
 //   - broker/backup copies the logs of a running broker.
-//   - broker/internal/tiered keeps a copy of the logs in an object store, and reads the batches that have left the disk.
+//   - broker/internal/bucketlog keeps a copy of the logs in an object store, and reads the batches that have left the disk.
 //
 // # Invariants
 //

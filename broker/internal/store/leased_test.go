@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/broker/internal/bucketlog"
 	"github.com/penstockio/penstock/broker/internal/queue"
-	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/internal/test/memorystore"
 	"github.com/penstockio/penstock/internal/test/testenv"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -26,7 +26,7 @@ import (
 func (n *tieredNode) startLeased(bucket *memorystore.Store) *tieredNode {
 	n.t.Helper()
 	next := n.fork(bucket)
-	lease, err := tiered.Acquire(n.t.Context(), bucket, tiered.LeaseOptions{Term: time.Hour})
+	lease, err := bucketlog.Acquire(n.t.Context(), bucket, bucketlog.LeaseOptions{Term: time.Hour})
 	n.must(err)
 	n.t.Cleanup(lease.Release)
 
@@ -193,7 +193,7 @@ func TestALostObjectIsRefusedBeforeARunBegins(t *testing.T) {
 	n.endRun()
 	n.must(n.bucket.Delete(t.Context(), n.largestObject()))
 
-	_, err := tiered.Acquire(t.Context(), n.bucket, tiered.LeaseOptions{})
+	_, err := bucketlog.Acquire(t.Context(), n.bucket, bucketlog.LeaseOptions{})
 	if err == nil || !strings.Contains(err.Error(), "Put the object back") {
 		t.Errorf("the error is %v", err)
 	}
@@ -202,7 +202,7 @@ func TestALostObjectIsRefusedBeforeARunBegins(t *testing.T) {
 func TestABrokerAndAPipelineRefuseEachOthersBucket(t *testing.T) {
 	ofBroker := newTieredNode(t)
 	ofBroker.upload()
-	if _, err := tiered.Acquire(t.Context(), ofBroker.bucket, tiered.LeaseOptions{}); err == nil ||
+	if _, err := bucketlog.Acquire(t.Context(), ofBroker.bucket, bucketlog.LeaseOptions{}); err == nil ||
 		!strings.Contains(err.Error(), "another prefix") {
 		t.Errorf("a pipeline gets the error %v", err)
 	}
@@ -239,7 +239,7 @@ func TestTheNextRunFinishesEmptyingABucket(t *testing.T) {
 	}
 	n.bucket.SetFault(nil)
 
-	lease, err := tiered.Acquire(t.Context(), n.bucket, tiered.LeaseOptions{})
+	lease, err := bucketlog.Acquire(t.Context(), n.bucket, bucketlog.LeaseOptions{})
 	n.must(err)
 	lease.Release()
 	if names := namesIn(t, n.bucket); lease.HasState() || len(names) != 1 {
@@ -294,8 +294,8 @@ func readLeasedGolden(t *testing.T, file string) {
 
 	killed := &tieredNode{t: t, model: &model{}, bucket: newBucketOf(t, archive)}
 	ctx, cancel := context.WithCancel(t.Context())
-	var holder tiered.Holder
-	_, err = tiered.Acquire(ctx, killed.bucket, tiered.LeaseOptions{OnWait: func(h tiered.Holder) {
+	var holder bucketlog.Holder
+	_, err = bucketlog.Acquire(ctx, killed.bucket, bucketlog.LeaseOptions{OnWait: func(h bucketlog.Holder) {
 		holder = h
 		cancel()
 	}})
@@ -314,8 +314,8 @@ func readLeasedGolden(t *testing.T, file string) {
 
 func writeLeasedGolden(t *testing.T) {
 	n := (&tieredNode{t: t, model: &model{}}).fork(&memorystore.Store{})
-	holder := tiered.Holder{Name: "golden", KeyID: "0a1b2c3d"}
-	lease, err := tiered.Acquire(t.Context(), n.bucket, tiered.LeaseOptions{Holder: holder})
+	holder := bucketlog.Holder{Name: "golden", KeyID: "0a1b2c3d"}
+	lease, err := bucketlog.Acquire(t.Context(), n.bucket, bucketlog.LeaseOptions{Holder: holder})
 	n.must(err)
 	defer lease.Release()
 	n.options.Tier.Lease = lease

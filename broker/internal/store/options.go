@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/datadir"
+	"github.com/penstockio/penstock/broker/internal/bucketlog"
 	"github.com/penstockio/penstock/broker/internal/store/maintenance"
-	"github.com/penstockio/penstock/broker/internal/tiered"
 )
 
 // Options of a store. Zero values mean the defaults stated.
 type Options struct {
 	Directory   datadir.Options     // files, and the memory for them
 	Maintenance maintenance.Options // the work in the background
-	Tier        tiered.Options      // the copy of the logs in an object store
+	Tier        bucketlog.Options   // the copy of the logs in an object store
 
 	MaxProducers  int           // idempotent producers whose state is kept in memory; default 50,000
 	FlushLogBytes int64         // the index is flushed after so much log; default 512 MiB

@@ -6,11 +6,11 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/commitlog"
+	"github.com/penstockio/penstock/broker/internal/bucketlog"
 	"github.com/penstockio/penstock/broker/internal/buffer"
 	"github.com/penstockio/penstock/broker/internal/index"
 	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/broker/internal/store/batches"
-	"github.com/penstockio/penstock/broker/internal/tiered"
 )
 
 // The memory of a result begins with smallBuffer. When that is full, the result moves into a buffer that is large
@@ -157,7 +157,7 @@ func (r *reading) readPart(c Cursor, p *Part) {
 	if errors.Is(p.Err, errHeldBack) {
 		p.IsHeldBack, p.Err = true, nil
 	}
-	if errors.Is(p.Err, tiered.ErrDownloading) {
+	if errors.Is(p.Err, bucketlog.ErrDownloading) {
 		p.Downloaded, p.Err = r.downloaded, nil
 	}
 	if !c.ReadCommitted || readTo <= c.Offset {

@@ -11,10 +11,10 @@ import (
 	"github.com/penstockio/penstock/broker/backup"
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/datadir"
+	"github.com/penstockio/penstock/broker/internal/bucketlog"
 	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/broker/internal/store/batches"
 	"github.com/penstockio/penstock/broker/internal/store/maintenance"
-	"github.com/penstockio/penstock/broker/internal/tiered"
 )
 
 // Store keeps the records and the metadata of one data directory. It is safe for concurrent use once started.
@@ -38,7 +38,7 @@ type Store struct {
 	failedDrops failedDrops
 	heldFrom    func(queue.ID) (int64, error) // set by SetRetentionHold
 
-	tier         *tiered.Tier                       // nil without tiered storage
+	tier         *bucketlog.Tier                    // nil without tiered storage
 	remoteQueues func() map[queue.ID]LocalRetention // set by SetRemoteQueues
 	gate         *uploadGate                        // nil without a lease
 
@@ -103,7 +103,7 @@ func Open(path string, o Options, logger *slog.Logger, registerer prometheus.Reg
 		s.gate, o.Tier.BeforeCut = newUploadGate(), s.noteEnds
 	}
 	if o.Tier.Store != nil || o.Tier.Lease != nil {
-		s.tier = tiered.New(dir, o.Tier, logger, registerer)
+		s.tier = bucketlog.New(dir, o.Tier, logger, registerer)
 		data.Tier = s.tier
 	}
 	s.batches.Evicted = evictedBatches{s.tier}

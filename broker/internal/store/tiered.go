@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/datadir"
+	"github.com/penstockio/penstock/broker/internal/bucketlog"
 	"github.com/penstockio/penstock/broker/internal/index"
 	"github.com/penstockio/penstock/broker/internal/queue"
 	"github.com/penstockio/penstock/broker/internal/store/batches"
 	"github.com/penstockio/penstock/broker/internal/store/maintenance"
-	"github.com/penstockio/penstock/broker/internal/tiered"
 )
 
 // LocalRetention says how much of a queue with remote storage stays on the disk.
@@ -46,17 +46,17 @@ func (s *Store) prepareTier() error {
 		if !slices.Contains(meta.Incompatible, datadir.FeatureEviction) {
 			meta.Incompatible = append(meta.Incompatible, datadir.FeatureEviction)
 		}
-	case tiered.HasEvicted(s.dir):
+	case bucketlog.HasEvicted(s.dir):
 		return fmt.Errorf("records of %s are only in tiered storage: set broker.tier.url again. To do without it, set "+
 			"remote.storage.enable=false on all topics, and wait until penstock_tier_evicted_bytes is 0", s.dir.Path)
 	default:
 		meta.Incompatible = slices.DeleteFunc(meta.Incompatible, func(f string) bool { return f == datadir.FeatureEviction })
 	}
-	return tiered.NoteRecovery(s.dir)
+	return bucketlog.NoteRecovery(s.dir)
 }
 
 // evictedBatches implements batches.Evicted.
-type evictedBatches struct{ tier *tiered.Tier }
+type evictedBatches struct{ tier *bucketlog.Tier }
 
 func (e evictedBatches) Read(ctx context.Context, dst []byte, q queue.ID, entry *index.Entry) ([]byte, int64, error) {
 	if e.tier == nil {
@@ -64,7 +64,7 @@ func (e evictedBatches) Read(ctx context.Context, dst []byte, q queue.ID, entry 
 	}
 
 	b, appendTime, err := e.tier.Read(ctx, dst, q, entry)
-	if errors.Is(err, tiered.ErrUnavailable) {
+	if errors.Is(err, bucketlog.ErrUnavailable) {
 		err = &StorageError{Failed, err}
 	}
 	return b, appendTime, err
@@ -81,7 +81,7 @@ func (r *reading) readEvicted(c Cursor, e *index.Entry) ([]byte, error) {
 	r.downloaded = s.tier.Changed()
 	b, _, err := s.tier.TryRead(r.buffer, c.Queue, e)
 	if isStillToCome(err) {
-		return nil, tiered.ErrDownloading
+		return nil, bucketlog.ErrDownloading
 	}
 	return b, err
 }
@@ -89,7 +89,7 @@ func (r *reading) readEvicted(c Cursor, e *index.Entry) ([]byte, error) {
 // isStillToCome reports whether the error of a read from tiered storage means that the reader should wait. An outage is
 // like a slow download to it, so that it holds up no other queue.
 func isStillToCome(err error) bool {
-	return errors.Is(err, tiered.ErrDownloading) || errors.Is(err, tiered.ErrUnavailable)
+	return errors.Is(err, bucketlog.ErrDownloading) || errors.Is(err, bucketlog.ErrUnavailable)
 }
 
 // awaitsDownload reports whether a Read at a cursor would return nothing, because its first batch is being downloaded.

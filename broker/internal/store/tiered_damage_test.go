@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/broker/commitlog"
+	"github.com/penstockio/penstock/broker/internal/bucketlog"
 	"github.com/penstockio/penstock/broker/internal/queue"
-	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/broker/repair"
 	"github.com/penstockio/penstock/internal/test/memorystore"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -66,7 +66,7 @@ func TestAnObjectThatIsDamagedAfterEvictionIsNotServed(t *testing.T) {
 			if !ok || !strings.HasSuffix(corrupt.File, object) {
 				t.Errorf("reading returns %v", corrupt)
 			}
-			status, err := tiered.Verify(t.Context(), n.bucket)
+			status, err := bucketlog.Verify(t.Context(), n.bucket)
 			if err != nil || len(status.Damage) == 0 || !strings.Contains(status.Damage[0].Error(), object) {
 				t.Errorf("verify returns %+v, %v", status, err)
 			}

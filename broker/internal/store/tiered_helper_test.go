@@ -16,9 +16,9 @@ import (
 
 	"github.com/penstockio/penstock/broker/commitlog"
 	"github.com/penstockio/penstock/broker/disk"
+	"github.com/penstockio/penstock/broker/internal/bucketlog"
 	"github.com/penstockio/penstock/broker/internal/index"
 	"github.com/penstockio/penstock/broker/internal/queue"
-	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/internal/test/memorystore"
 	"github.com/penstockio/penstock/internal/test/testenv"
 )
@@ -46,7 +46,7 @@ var keepNothing = LocalRetention{Ms: -1, Bytes: 0}
 func tieredOptions(bucket *memorystore.Store) Options {
 	o := smallSegments(memOptions(disk.NewMem(), vfs.NewMem()))
 	o.Directory.ReserveBytes, o.Directory.ZeroFillAfter = -1, -1
-	o.Tier = tiered.Options{
+	o.Tier = bucketlog.Options{
 		Store:          bucket,
 		UploadInterval: -1,
 		UploadBytes:    1 << 40,
@@ -156,8 +156,8 @@ func (n *tieredNode) fork(bucket *memorystore.Store) *tieredNode {
 	return other
 }
 
-func (n *tieredNode) tryRestore(acceptsDamage bool) (tiered.Restored, error) {
-	r := tiered.Restore{Store: n.bucket, Path: "/data", Options: n.options.Directory, AcceptsDamage: acceptsDamage}
+func (n *tieredNode) tryRestore(acceptsDamage bool) (bucketlog.Restored, error) {
+	r := bucketlog.Restore{Store: n.bucket, Path: "/data", Options: n.options.Directory, AcceptsDamage: acceptsDamage}
 	r.Finish = func(time.Time) error { return nil }
 	return r.Run(n.t.Context(), slog.New(slog.DiscardHandler))
 }

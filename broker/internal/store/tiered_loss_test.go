@@ -9,17 +9,17 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/commitlog"
+	"github.com/penstockio/penstock/broker/internal/bucketlog"
 	"github.com/penstockio/penstock/broker/internal/queue"
-	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/broker/repair"
 	"github.com/penstockio/penstock/internal/test/tier"
 )
 
 // restoreWithRepair returns a started node that was restored with a repair from a copy of the bucket that lacks objects.
 // The node is nil if there is an error.
-func (n *tieredNode) restoreWithRepair(lost ...string) (*tieredNode, tiered.Restored, error) {
+func (n *tieredNode) restoreWithRepair(lost ...string) (*tieredNode, bucketlog.Restored, error) {
 	restored := n.without(lost...)
-	r := tiered.Restore{Store: restored.bucket, Path: "/data", Options: restored.options.Directory, AcceptsDamage: true}
+	r := bucketlog.Restore{Store: restored.bucket, Path: "/data", Options: restored.options.Directory, AcceptsDamage: true}
 	r.Finish = func(time.Time) error { return nil }
 	r.Repair = func() error {
 		_, err := repair.Repair(n.t.Context(), "/data", restored.options.Directory, quiet())

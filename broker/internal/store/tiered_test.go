@@ -15,8 +15,8 @@ import (
 
 	"github.com/penstockio/penstock/broker/batch"
 	"github.com/penstockio/penstock/broker/disk"
+	"github.com/penstockio/penstock/broker/internal/bucketlog"
 	"github.com/penstockio/penstock/broker/internal/queue"
-	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/broker/repair"
 	"github.com/penstockio/penstock/internal/test/memorystore"
 	"github.com/penstockio/penstock/internal/test/testenv"
@@ -146,7 +146,7 @@ func (n *tieredNode) cutPowerDuringWork() {
 	once.Do(cutPower)
 	stop(n.t, n.store)
 
-	status, err := tiered.Verify(n.t.Context(), bucketThen)
+	status, err := bucketlog.Verify(n.t.Context(), bucketThen)
 	n.must(errors.Join(err, errors.Join(status.Damage...)))
 	n.bucket, n.options = bucketThen, tieredOptions(bucketThen)
 	n.options.Directory.Disk = diskThen
@@ -298,7 +298,7 @@ func TestAnUploadThatTimedOutButSucceededIsNotRepeated(t *testing.T) {
 
 	n.must(n.bucket.ReadAt(t.Context(), lost, make([]byte, 1), 0))
 	names, _ := n.objects()
-	if status, err := tiered.Inspect(t.Context(), n.bucket); err != nil || status.Objects != len(names) {
+	if status, err := bucketlog.Inspect(t.Context(), n.bucket); err != nil || status.Objects != len(names) {
 		t.Errorf("%d of %d objects are in use, %v", status.Objects, len(names), err)
 	}
 	n.checkRestore()

@@ -93,7 +93,7 @@ var within = map[string][]string{
 		"broker/internal/buffer", "broker/internal/lograte", "broker/disk", "broker/batch", "broker/commitlog", "broker/internal/index", "broker/internal/queue", "broker/internal/statemachine",
 		"broker/internal/compact", "broker/internal/partitioner", "broker/internal/message", "broker/internal/selector",
 		"broker/datadir", "broker/internal/store/relocation", "broker/internal/store/snapshot", "broker/internal/store/batches", "broker/repair",
-		"broker/backup", "broker/internal/tierstore", "broker/internal/tiered", "broker/internal/store/maintenance", "broker/internal/store",
+		"broker/backup", "broker/internal/tierstore", "broker/internal/bucketlog", "broker/internal/store/maintenance", "broker/internal/store",
 		"broker/internal/aborted", "broker/internal/serving",
 		"broker/topic", "broker/internal/drain", "broker/internal/group", "broker/internal/txn", "broker/sharegroup", "broker/internal/kafka",
 		"broker/internal/parked", "broker/internal/records", "broker/internal/keyindex", "broker/internal/trace",

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/broker/datadir"
+	"github.com/penstockio/penstock/broker/internal/bucketlog"
 	"github.com/penstockio/penstock/broker/internal/queue"
-	"github.com/penstockio/penstock/broker/internal/tiered"
 	"github.com/penstockio/penstock/broker/internal/tierstore"
 	"github.com/penstockio/penstock/internal/objstore"
 )
@@ -22,20 +22,20 @@ type StateStore struct {
 
 type (
 	// Lease is the right to write to a [StateStore], and to act on what it holds.
-	Lease = tiered.Lease
+	Lease = bucketlog.Lease
 
 	// LeaseOptions say how a lease is acquired.
-	LeaseOptions = tiered.LeaseOptions
+	LeaseOptions = bucketlog.LeaseOptions
 
 	// LeaseHolder describes the run that holds a lease.
-	LeaseHolder = tiered.Holder
+	LeaseHolder = bucketlog.Holder
 )
 
 // ErrTakenOver is wrapped by the error of a lease that another run has taken.
-var ErrTakenOver = tiered.ErrTakenOver
+var ErrTakenOver = bucketlog.ErrTakenOver
 
 // LeaseTerm is how long a run may act after it has renewed its lease.
-const LeaseTerm = tiered.DefaultTerm
+const LeaseTerm = bucketlog.DefaultTerm
 
 // Each run downloads the segments that are being written, and may upload them again.
 const leasedFileBytes = 8 << 20
@@ -63,13 +63,13 @@ func (s *StateStore) VersionsRemedy() string {
 
 // Acquire returns the lease, once no other run can act on the store any more. The caller releases it.
 func (s *StateStore) Acquire(ctx context.Context, o LeaseOptions) (*Lease, error) {
-	return tiered.Acquire(ctx, s.objects, o)
+	return bucketlog.Acquire(ctx, s.objects, o)
 }
 
 // LiveHolder returns the run that renews the lease, or nil. It takes up to 6 seconds to find a live run, and 40 to tell
 // that one is dead.
 func (s *StateStore) LiveHolder(ctx context.Context) (*LeaseHolder, error) {
-	return tiered.LiveHolder(ctx, s.objects, LeaseTerm)
+	return bucketlog.LiveHolder(ctx, s.objects, LeaseTerm)
 }
 
 // Download makes an empty folder the data directory that a lease has found. It leaves the folder empty if it fails.
@@ -88,10 +88,10 @@ func (s *StateStore) Copy(
 	const attempts = 3
 	for range attempts {
 		_, err = Restore{DataDir: dataDir}.fillDataDir(func() (_ Restored, err error) {
-			holder, err = tiered.Copy(ctx, s.objects, dataDir, datadir.Options{MaxFileBytes: leasedFileBytes}, check)
+			holder, err = bucketlog.Copy(ctx, s.objects, dataDir, datadir.Options{MaxFileBytes: leasedFileBytes}, check)
 			return Restored{}, err
 		})
-		if !tiered.LacksObject(err) {
+		if !bucketlog.LacksObject(err) {
 			break
 		}
 	}
@@ -108,13 +108,13 @@ func Upload(ctx context.Context, l *Lease, dataDir string, log *slog.Logger) err
 }
 
 // leasedTierOptions returns the options of tiered storage for a lease.
-func leasedTierOptions(l *Lease, values settings) (tiered.Options, error) {
+func leasedTierOptions(l *Lease, values settings) (bucketlog.Options, error) {
 	if values.values[TierURL] != "" {
-		return tiered.Options{}, errors.New("a data directory in an object store needs no tiered storage: remove broker.tier.url")
+		return bucketlog.Options{}, errors.New("a data directory in an object store needs no tiered storage: remove broker.tier.url")
 	}
 
 	// The delay leaves a copy time for its downloads. The interval only matters for records that nobody waits for.
-	return tiered.Options{Lease: l, UploadInterval: 10 * time.Second, DeleteDelay: time.Minute}, nil
+	return bucketlog.Options{Lease: l, UploadInterval: 10 * time.Second, DeleteDelay: time.Minute}, nil
 }
 
 // AwaitUpload returns when the store of the lease has all that the broker has acknowledged. Without a lease it returns at once.

@@ -1,4 +1,4 @@
-package tiered
+package bucketlog
 
 import (
 	"encoding/binary"

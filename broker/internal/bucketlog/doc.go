@@ -1,5 +1,10 @@
-// Package tiered keeps a copy of both logs in an object store, and reads record batches from there when their segments
-// have left the disk. docs/internals/formats/tiered-storage.md describes the bytes, and decision 031 gives the reasons.
+// Package bucketlog keeps a copy of the broker's logs in a bucket. That copy serves two features:
+//
+//   - Tiered storage reads record batches from it when their segments have left the disk. Decision 031 gives the reasons.
+//   - A pipeline with its state in a bucket has no other lasting copy, and holds a lease on it. That part is in the files whose
+//     names begin with state.
+//
+// docs/internals/formats/tiered-storage.md describes the bytes.
 //
 // The object store is a second place for the bytes of the logs, and no third log: a batch keeps its position, so the
 // index, retention, compaction and relocation don't know where it is.
@@ -9,7 +14,7 @@
 // A pack is a stretch of one segment: its outline (see commitlog.Outline), and its record batches grouped by queue into
 // blocks. Each object holds at most one pack, and ends with a commit, which says how the set of packs has changed. A
 // full commit lists all of them. Full commits are written in pairs, so that a restore can do without any one commit
-// (state.go), and keep the packs around those that are lost (salvage.go).
+// (history.go), and keep the packs around those that are lost (salvage.go).
 //
 // An upload takes a cut, which is what both logs are at one moment. It drops the packs of segments that were deleted, and
 // uploads what is missing (upload.go). Its last commit is complete: a broker can be restored from it (restore.go). So one
@@ -29,8 +34,8 @@
 //
 // # Leases
 //
-// A store can also be the only lasting place of a data directory. A run then acquires a [Lease] (lease.go, leasewatch.go), downloads
-// whole segments (download.go), and uploads as soon as a reader waits (leased.go). Decision 054 gives the reasons.
+// With its state in a bucket, a run acquires a [Lease] (statelease.go, stateleasewatch.go), downloads whole segments
+// (statedownload.go), and uploads as soon as a reader waits (stateupload.go). Decision 054 gives the reasons.
 //
 // # Invariants
 //
@@ -46,4 +51,4 @@
 //  7. Nothing is uploaded but the logs and the file "meta". The key for sealed secrets is in neither.
 //
 // Tests that need a running store are in broker/internal/store.
-package tiered
+package bucketlog
