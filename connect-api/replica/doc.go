@@ -1,5 +1,5 @@
 // Package replica keeps tables of a target equal to those in a table stream (package tablestream). A sink embeds [Config],
-// implements [Target], and returns the task of [Open] if replica.enabled is set.
+// implements [Target], and returns the task of replicasink.Open if replica.enabled is set.
 // Package tabletarget has a smaller interface, and the engine behind both is internal/pipeline/sink.
 //
 // The package decides everything that is the same for all targets: names, which schema changes are made in place, when a table needs a
@@ -54,7 +54,7 @@
 //
 // # Verification
 //
-// A target that holds current rows should be a [Scanner], and its sink should offer [NewSession].
+// A target that holds current rows should be a [Scanner], and its sink should offer replicasink.NewSession.
 //
 // # Cutover
 //

@@ -1,17 +1,41 @@
 package replica
 
-import "github.com/penstockio/penstock/internal/pipeline/sink/contract"
-
-type (
-	// Tagger is a [Target] that keeps the earlier versions of a table, and can give them names.
-	Tagger = contract.Tagger
-
-	// TagWarner is a [Tagger] whose tags can have side effects.
-	TagWarner = contract.TagWarner
-
-	// Tag is the name of a version.
-	Tag = contract.Tag
+import (
+	"context"
+	"errors"
+	"time"
 )
 
+// Tagger is a [Target] that keeps the earlier versions of a table, and can give them names. It notes [Step.Moment]
+// with the version that the step commits. The methods are called in a session, for as many tables at once as
+// [Traits.Concurrency] allows.
+type Tagger interface {
+	Target
+
+	// Tags returns the moments of a table's tags, by their names. A tag that somebody else has made may have none.
+	Tags(ctx context.Context, table Name) (map[string]string, error)
+
+	// SetTag tags the version of a moment, or returns [ErrNoVersion].
+	SetTag(ctx context.Context, table Name, tag Tag) error
+
+	// RemoveTag removes a tag, if the table has it.
+	RemoveTag(ctx context.Context, table Name, tag string) error
+}
+
+// TagWarner is a [Tagger] whose tags can have side effects.
+type TagWarner interface {
+	Tagger
+
+	// TagWarning returns what a user should know who tags a table and others in its catalog, or "".
+	TagWarning(ctx context.Context, table Name) (string, error)
+}
+
+// Tag is the name of a version.
+type Tag struct {
+	Name   string
+	Moment string
+	Keep   time.Duration // after which table maintenance removes the tag
+}
+
 // ErrNoVersion means that a table has not committed at a moment, or no longer has that version.
-var ErrNoVersion = contract.ErrNoVersion
+var ErrNoVersion = errors.New("the table has no version of that moment")

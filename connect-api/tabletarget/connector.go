@@ -9,6 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
@@ -131,7 +132,7 @@ func (o opener[Config]) task(ctx context.Context, raw connectapi.RawConfig, host
 	if err != nil {
 		return nil, err
 	}
-	return replica.Open(ctx, host, cfg, target)
+	return replicasink.Open(ctx, host, cfg, target)
 }
 
 func (o opener[Config]) session(ctx context.Context, raw connectapi.RawConfig) (connectapi.Scanner, error) {
@@ -139,5 +140,5 @@ func (o opener[Config]) session(ctx context.Context, raw connectapi.RawConfig) (
 	if err != nil {
 		return nil, err
 	}
-	return replica.NewSession(cfg, target), nil
+	return replicasink.NewSession(cfg, target), nil
 }

@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 )
 
 // The values of redis.type.
@@ -87,7 +88,7 @@ var Sink = connectapi.Sink[SinkConfig]{
 		if err != nil {
 			return nil, err
 		}
-		return replica.NewSession(cfg.Config, newTarget(client, cfg)), nil
+		return replicasink.NewSession(cfg.Config, newTarget(client, cfg)), nil
 	},
 }
 
@@ -120,7 +121,7 @@ func openSink(ctx context.Context, cfg SinkConfig, host connectapi.SinkContext) 
 	}
 
 	if cfg.IsEnabled {
-		return replica.Open(ctx, host, cfg.Config, newTarget(client, cfg))
+		return replicasink.Open(ctx, host, cfg.Config, newTarget(client, cfg))
 	}
 	return openWriter(ctx, cfg, host, client)
 }

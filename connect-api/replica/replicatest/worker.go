@@ -13,6 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -98,7 +99,7 @@ func (w *worker) open() {
 		w.source.commits = &commitLog{next: streamformat.Commit{Number: 1}}
 	}
 
-	task, err := replica.Open(w.t.Context(), w, w.config(), w.withFaults(target))
+	task, err := replicasink.Open(w.t.Context(), w, w.config(), w.withFaults(target))
 	must(w.t, err)
 	w.task, w.next = task, maps.Clone(w.committed)
 	clear(w.seeks)

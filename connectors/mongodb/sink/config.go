@@ -14,6 +14,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
@@ -104,7 +105,7 @@ var Sink = connectapi.Sink[Config]{
 		if err != nil {
 			return nil, err
 		}
-		return replica.NewSession(cfg.Config, &target{connection: conn}), nil
+		return replicasink.NewSession(cfg.Config, &target{connection: conn}), nil
 	},
 }
 
@@ -139,7 +140,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 	}
 
 	if cfg.IsEnabled {
-		return replica.Open(ctx, host, cfg.Config, &target{connection: conn})
+		return replicasink.Open(ctx, host, cfg.Config, &target{connection: conn})
 	}
 	return openWriter(ctx, cfg, host, conn)
 }

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
@@ -18,19 +18,19 @@ import (
 )
 
 // hasColumn reports whether a surveyed table has a column. It ignores the case of the name.
-func hasColumn(s contract.Survey, column string) bool {
+func hasColumn(s replica.Survey, column string) bool {
 	return slices.ContainsFunc(s.Columns, func(name string) bool { return strings.EqualFold(name, column) })
 }
 
 // hasPastRows reports whether the table has rows, and the columns of a history or of the mode soft_delete.
-func hasPastRows(s contract.Survey) bool {
-	hasRoles := func(a, b contract.Role) bool { return hasColumn(s, "_"+string(a)) && hasColumn(s, "_"+string(b)) }
-	return s.HasRows && (hasRoles(contract.RoleOp, contract.RoleID) || hasRoles(contract.RoleDeleted, contract.RoleGeneration))
+func hasPastRows(s replica.Survey) bool {
+	hasRoles := func(a, b replica.Role) bool { return hasColumn(s, "_"+string(a)) && hasColumn(s, "_"+string(b)) }
+	return s.HasRows && (hasRoles(replica.RoleOp, replica.RoleID) || hasRoles(replica.RoleDeleted, replica.RoleGeneration))
 }
 
 // adopt takes over a table that exists in the target. The past rows of a table exist nowhere else (I6), so they must not be
 // replaced. A table that has some is continued if new rows fit beside them, and is archived otherwise.
-func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Definition) error {
+func (t *tableReplica) adopt(ctx context.Context, topic string, d *tablestream.Definition) error {
 	former := t.table.state
 	if err := t.checkWithheld(&former, d); err != nil {
 		return err
@@ -62,7 +62,7 @@ func (t *replica) adopt(ctx context.Context, topic string, d *tablestream.Defini
 	t.table.noteGap(tablestate.CauseAdopted)
 	t.table.inheritRows(&former)
 	t.table.stored = t.table.state
-	t.table.announce(contract.CodeContinued, "table %s was adopted with its past rows, which stay. It is resynced", t.table.name)
+	t.table.announce(replica.CodeContinued, "table %s was adopted with its past rows, which stay. It is resynced", t.table.name)
 	return t.table.useShape()
 }
 
@@ -119,7 +119,7 @@ func (t *storedTable) survey(ctx context.Context, d *tablestream.Definition) (ha
 		return false, err
 	}
 	if hasPastRows(found) {
-		return true, &contract.BlockedError{Err: fmt.Errorf("table %s has the past rows of a pipeline, but not its state, so adopting it "+
+		return true, &replica.BlockedError{Err: fmt.Errorf("table %s has the past rows of a pipeline, but not its state, so adopting it "+
 			"would erase them. Rename the table", t.name)}
 	}
 
@@ -146,7 +146,7 @@ func (t *storedTable) unlessMisfit(err error) error {
 	// A table of the way back can look damaged while its user alters it. So it pauses and retries, instead of giving its rows
 	// up.
 	if errclass.Is(err, errclass.NeedsLoad) && t.stopsForLoad() {
-		return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: needsResyncError{err.Error()}})
+		return errclass.Reclassify(errclass.Blocked, &replica.BlockedError{Err: needsResyncError{err.Error()}})
 	}
 	if !t.state.IsPrepared || !errclass.Is(err, errclass.Rejected) {
 		return err
@@ -154,7 +154,7 @@ func (t *storedTable) unlessMisfit(err error) error {
 
 	text, remedy := describeMisfit(err)
 	if t.isLoadedDirectly() {
-		return errclass.Reclassify(errclass.NeedsLoad, fmt.Errorf("%w: %s: %w", contract.ErrNeedsLoad, text, err))
+		return errclass.Reclassify(errclass.NeedsLoad, fmt.Errorf("%w: %s: %w", replica.ErrNeedsLoad, text, err))
 	}
 
 	mayLoad := !t.state.KeepsPastRows() && !t.state.IsWayBack
@@ -164,14 +164,14 @@ func (t *storedTable) unlessMisfit(err error) error {
 
 	if topic := t.topic; topic != nil && mayLoad && time.Since(topic.loadBeganAt) > misfitPause {
 		topic.awaitsLoad = true
-		return errclass.Reclassify(errclass.NeedsLoad, fmt.Errorf("%w: %s: %w", contract.ErrNeedsLoad, text, err))
+		return errclass.Reclassify(errclass.NeedsLoad, fmt.Errorf("%w: %s: %w", replica.ErrNeedsLoad, text, err))
 	}
-	return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: fmt.Errorf("%s: %w. %s", text, err, remedy)})
+	return errclass.Reclassify(errclass.Blocked, &replica.BlockedError{Err: fmt.Errorf("%s: %w. %s", text, err, remedy)})
 }
 
 // describeMisfit returns what it means that a prepared table has refused a step with an error, and what the user can do.
 func describeMisfit(err error) (text, remedy string) {
-	if _, isOfDefinition := errors.AsType[contract.DefinitionError](err); isOfDefinition {
+	if _, isOfDefinition := errors.AsType[replica.DefinitionError](err); isOfDefinition {
 		return "the prepared table does not fit its source",
 			"The pipeline does not change its types or constraints. Alter the table, or rename it to have a new one created"
 	}

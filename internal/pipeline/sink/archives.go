@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 )
 
 // maxDroppedArchives is how many archives in a row a user may have dropped before the later ones are no longer found. Not all
@@ -12,7 +12,7 @@ import (
 const maxDroppedArchives = 8
 
 // findOurs returns the table that the connector has written for a topic, or nil.
-func (c *catalog) findOurs(ctx context.Context, topic string, source contract.Name) (*storedTable, error) {
+func (c *catalog) findOurs(ctx context.Context, topic string, source replica.Name) (*storedTable, error) {
 	for _, name := range c.designer.TableNames(source) {
 		t, err := c.inspect(ctx, c.shared.NameOf(name, topic))
 		if err != nil {
@@ -27,7 +27,7 @@ func (c *catalog) findOurs(ctx context.Context, topic string, source contract.Na
 
 // findWithArchives returns the table of a topic if it exists, and then the tables that were archived under its name.
 func (c *catalog) findWithArchives(
-	ctx context.Context, topic string, source contract.Name,
+	ctx context.Context, topic string, source replica.Name,
 ) (found []*storedTable, _ error) {
 	t, err := c.findOurs(ctx, topic, source)
 	if err != nil {

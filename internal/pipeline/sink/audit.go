@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
@@ -22,7 +22,7 @@ func (c *catalog) fidelity() string {
 // audit asks the target whether the table has values that an earlier release has stored less exactly than they would be stored
 // now. If so, the table waits for a load. A table that is being loaded is audited when that load has ended, since the load's
 // rows may be as wrong as the older ones.
-func (t *replica) audit(ctx context.Context, r *streamformat.Record) error {
+func (t *tableReplica) audit(ctx context.Context, r *streamformat.Record) error {
 	auditor := t.target.Auditor
 	if auditor == nil {
 		return nil
@@ -52,38 +52,38 @@ func (t *replica) audit(ctx context.Context, r *streamformat.Record) error {
 
 	// These tables only get advice. An uncertain finding is not worth a load, and a load would add all rows to a history again
 	// without correcting any.
-	if finding.IsUncertain || t.table.state.Mode == contract.History {
+	if finding.IsUncertain || t.table.state.Mode == replica.History {
 		t.adviseRepair(finding)
 		return nil
 	}
 
 	t.table.state.NeedLoad("after an upgrade, the target holds more values: " + finding.Text)
-	t.table.announce(contract.CodeCorrected, "table %s is resynced after an upgrade, since %s", t.table.name, finding.Text)
+	t.table.announce(replica.CodeCorrected, "table %s is resynced after an upgrade, since %s", t.table.name, finding.Text)
 
 	// The load of a mirror replaces all rows, and reports any value that is still inexact, so the stored warning can go. Other
 	// modes keep the warning, since their past rows stay wrong.
-	if t.table.state.Mode == contract.Mirror {
+	if t.table.state.Mode == replica.Mirror {
 		t.task.Status.Resolve(connectapi.Resolution{Code: finding.Code, Subject: connectapi.Subject{Table: t.table.name.String()}})
 	}
 	return nil
 }
 
-// auditedTable returns the table with [contract.Column.LacksOriginals] set. Only the resync of a mirror gives columns other types.
-func (t *replica) auditedTable(d *tablestream.Definition) *contract.Table {
+// auditedTable returns the table with [replica.Column.LacksOriginals] set. Only the resync of a mirror gives columns other types.
+func (t *tableReplica) auditedTable(d *tablestream.Definition) *replica.Table {
 	audited := *t.table.encoder.Table
 	audited.Columns = slices.Clone(audited.Columns)
 	for i, c := range t.table.encoder.Shape.SourceColumns() {
-		audited.Columns[i].LacksOriginals = t.table.state.Mode == contract.Mirror && c.IndexWithNewMark(d) >= 0
+		audited.Columns[i].LacksOriginals = t.table.state.Mode == replica.Mirror && c.IndexWithNewMark(d) >= 0
 	}
 	return &audited
 }
 
-func (t *replica) adviseRepair(finding *contract.Finding) {
+func (t *tableReplica) adviseRepair(finding *replica.Finding) {
 	advice := "To correct them, run penstock verify with --repair"
-	if t.table.state.Mode == contract.History {
+	if t.table.state.Mode == replica.History {
 		advice = "The rows of a history stay as they are"
 	}
 
-	t.table.announce(contract.CodeUnverified,
+	t.table.announce(replica.CodeUnverified,
 		"an earlier release may have changed values of table %s, since %s. %s", t.table.name, finding.Text, advice)
 }

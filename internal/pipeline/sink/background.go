@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
 	"github.com/penstockio/penstock/internal/stack"
@@ -179,8 +179,8 @@ func (b *background) ifLocked(topic *topic, call stepFunc) stepFunc {
 }
 
 func (b *background) suspending(topic *topic, slots chan struct{}, patience time.Duration, call stepFunc) stepFunc {
-	return func(ctx context.Context, s *contract.Step) (err error) {
-		if topic == nil || topic.work == nil || contract.TransactionOf(ctx) != nil {
+	return func(ctx context.Context, s *replica.Step) (err error) {
+		if topic == nil || topic.work == nil || replica.TransactionOf(ctx) != nil {
 			return b.calls.overlap(ctx, func() error { return call(ctx, s) })
 		}
 

@@ -3,7 +3,7 @@ package sink
 import (
 	"context"
 
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
@@ -31,7 +31,7 @@ func (ld *loader) beginBlocks(ctx context.Context, r *streamformat.Record) error
 func (ld *loader) takeBlock(ctx context.Context, r *streamformat.Record) error {
 	// The block may have rows that earlier blocks in the buffer have too. Those are written first, so that the newer rows
 	// replace them.
-	if r.MayOverlap && ld.table.state.Mode != contract.History && ld.writer.buffer.HasLoadedRows() {
+	if r.MayOverlap && ld.table.state.Mode != replica.History && ld.writer.buffer.HasLoadedRows() {
 		if err := ld.writer.flush(ctx); err != nil {
 			return err
 		}
@@ -56,7 +56,7 @@ func (ld *loader) endBlocks(ctx context.Context, r *streamformat.Record) error {
 	switch next := ld.table.state; {
 	case !next.IsApplying():
 		return nil
-	case next.Mode == contract.SoftDelete && next.MayOverlap && next.Staged == nil:
+	case next.Mode == replica.SoftDelete && next.MayOverlap && next.Staged == nil:
 		next.EndLoad()
 		return ld.table.sweep(ctx, next, next.Generation)
 	}

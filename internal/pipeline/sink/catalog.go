@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
@@ -19,12 +19,12 @@ type catalog struct {
 	*setup
 	calls    *caller
 	openedAt time.Time
-	newTable func(contract.Name) *storedTable
+	newTable func(replica.Name) *storedTable
 
-	identities map[string]string                     // by topic, see contract.Identifier; kept here since an error discards a table's replica
-	wasEmptied map[string]bool                       // by topic, see rowcounts.go
-	prefetched map[contract.Name]contract.Inspection // each result is used once, or for as long as isPlanning is set
-	isPlanning bool                                  // a plan is being made, which changes no table
+	identities map[string]string                   // by topic, see replica.Identifier; kept here since an error discards a table's replica
+	wasEmptied map[string]bool                     // by topic, see rowcounts.go
+	prefetched map[replica.Name]replica.Inspection // each result is used once, or for as long as isPlanning is set
+	isPlanning bool                                // a plan is being made, which changes no table
 }
 
 // find returns the table for a topic, one that may be adopted, or a free name (I2). It changes nothing.
@@ -77,7 +77,7 @@ func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definit
 	case obstacle != nil:
 		return nil, obstacle
 	case first == nil:
-		return nil, &contract.BlockedError{
+		return nil, &replica.BlockedError{
 			Err: errors.New("other tables have all names that it can get. Give it another with \"to\" in its rule"),
 		}
 	}
@@ -85,7 +85,7 @@ func (c *catalog) find(ctx context.Context, topic string, d *tablestream.Definit
 }
 
 // wasWrittenFor reports whether a table is the replica that another pipeline has made of a table of the source.
-func (c *catalog) wasWrittenFor(t *storedTable, source contract.Name) bool {
+func (c *catalog) wasWrittenFor(t *storedTable, source replica.Name) bool {
 	s := &t.state
 	if !t.exists || s.Owner == c.cfg.Owner || c.shared != nil || c.isCopy() {
 		return false
@@ -96,26 +96,26 @@ func (c *catalog) wasWrittenFor(t *storedTable, source contract.Name) bool {
 }
 
 // isSameName reports whether the target takes two names for those of one table.
-func (c *catalog) isSameName(a, b contract.Name) bool {
+func (c *catalog) isSameName(a, b replica.Name) bool {
 	folder := c.target.CaseFolder
 	return a == b || folder != nil && folder.FoldsTableNames() && strings.EqualFold(a.String(), b.String())
 }
 
 // isOfNamesake reports whether a name belongs to an older table of the source.
-func (c *catalog) isOfNamesake(name contract.Name, d *tablestream.Definition) bool {
-	return slices.ContainsFunc(d.Namesakes, func(older contract.Name) bool {
+func (c *catalog) isOfNamesake(name replica.Name, d *tablestream.Definition) bool {
+	return slices.ContainsFunc(d.Namesakes, func(older replica.Name) bool {
 		return !c.ignores(older) && c.isSameName(c.designer.TableNames(older)[0], name)
 	})
 }
 
 // hasLostState reports whether a table that is to be adopted has no state, so that only its name can tell what it is a copy of.
-func (c *catalog) hasLostState(t *storedTable, source contract.Name) bool {
+func (c *catalog) hasLostState(t *storedTable, source replica.Name) bool {
 	return t.exists && t.state.Version == 0 && c.shared == nil && !c.isCopy() && c.mayTake(&t.state, source)
 }
 
 // isLeftToNamesake is like isOfNamesake for a table that has lost its state. A new pipeline does not know which of two colliding
 // tables is older. But a namesake that has a table under its name with a hash was the younger one.
-func (c *catalog) isLeftToNamesake(ctx context.Context, name contract.Name, d *tablestream.Definition) (bool, error) {
+func (c *catalog) isLeftToNamesake(ctx context.Context, name replica.Name, d *tablestream.Definition) (bool, error) {
 	for _, other := range d.Namesakes {
 		names := c.designer.TableNames(other)
 		if c.ignores(other) || !c.isSameName(names[0], name) {
@@ -132,7 +132,7 @@ func (c *catalog) isLeftToNamesake(ctx context.Context, name contract.Name, d *t
 }
 
 // ignores reports whether replica.tables leaves a table out.
-func (c *catalog) ignores(source contract.Name) bool {
+func (c *catalog) ignores(source replica.Name) bool {
 	return len(c.cfg.Tables) > 0 && !matchesAny(c.cfg.Tables, source)
 }
 
@@ -141,7 +141,7 @@ func matchesAny(patterns []string, name tablestream.Name) bool {
 }
 
 // inspect returns a table with its stored state, whoever owns it.
-func (c *catalog) inspect(ctx context.Context, name contract.Name) (*storedTable, error) {
+func (c *catalog) inspect(ctx context.Context, name replica.Name) (*storedTable, error) {
 	if found, isPrefetched := c.prefetched[name]; isPrefetched {
 		if !c.isPlanning {
 			delete(c.prefetched, name)
@@ -156,7 +156,7 @@ func (c *catalog) inspect(ctx context.Context, name contract.Name) (*storedTable
 	return c.tableOf(name, found)
 }
 
-func (c *catalog) tableOf(name contract.Name, found contract.Inspection) (t *storedTable, err error) {
+func (c *catalog) tableOf(name replica.Name, found replica.Inspection) (t *storedTable, err error) {
 	t = c.newTable(name)
 	t.exists, t.revision, t.found = found.Exists, found.State.Revision, found
 	if t.found.State.Data = nil; !found.State.IsDamaged {
@@ -174,18 +174,18 @@ func (c *catalog) tableOf(name contract.Name, found contract.Inspection) (t *sto
 // prefetch inspects the replicas of some tables in one call, which saves a round trip for each table that the caller then
 // finds. It does nothing unless the target is a Grouper. The results are used until forgetPrefetched is called. An error is
 // ignored, since each table is then inspected alone and meets the error there.
-func (c *catalog) prefetch(ctx context.Context, sources []contract.Name) {
+func (c *catalog) prefetch(ctx context.Context, sources []replica.Name) {
 	if !c.calls.canGroup() {
 		return
 	}
 
-	var names []contract.Name
+	var names []replica.Name
 	for _, source := range sources {
 		names = append(names, c.designer.TableNames(source)...)
 	}
 	found, err := c.calls.inspectAll(ctx, names)
 
-	c.prefetched = map[contract.Name]contract.Inspection{}
+	c.prefetched = map[replica.Name]replica.Inspection{}
 	for i := 0; i < len(names) && err == nil; i++ {
 		c.prefetched[names[i]] = found[i]
 	}
@@ -203,7 +203,7 @@ func (c *catalog) nameRelatives(ctx context.Context, s *tablestream.Structure) e
 	})
 	s.ReferencedBy = slices.DeleteFunc(s.ReferencedBy, c.ignores)
 
-	var relatives []*contract.Name
+	var relatives []*replica.Name
 	for i := range s.ForeignKeys {
 		relatives = append(relatives, &s.ForeignKeys[i].Parent)
 	}
@@ -214,9 +214,9 @@ func (c *catalog) nameRelatives(ctx context.Context, s *tablestream.Structure) e
 }
 
 // nameInTarget replaces the names of some tables by those that their replicas have, or are likely to get.
-func (c *catalog) nameInTarget(ctx context.Context, tables []*contract.Name) error {
-	var undecided []*contract.Name
-	var hashed []contract.Name // names with a hash; our table of such a name can only be the replica that is looked for
+func (c *catalog) nameInTarget(ctx context.Context, tables []*replica.Name) error {
+	var undecided []*replica.Name
+	var hashed []replica.Name // names with a hash; our table of such a name can only be the replica that is looked for
 	for _, name := range tables {
 		names := c.designer.TableNames(*name)
 		if *name = names[0]; len(names) > 1 {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/settingname"
@@ -30,7 +30,7 @@ import (
 // back months later, and take all tables of the other.
 
 // claimTo returns the claim of this connector to a table of the source.
-func (c *catalog) claimTo(source contract.Name) tablestate.Claim {
+func (c *catalog) claimTo(source replica.Name) tablestate.Claim {
 	parsed, _ := streamformat.ParseClaim(c.cfg.Claim) // Open has refused a claim that can't be parsed
 	return tablestate.Claim{Claim: parsed, Adopts: matchesAny(c.cfg.Adopted, source)}
 }
@@ -43,7 +43,7 @@ func checkClaim(text string) error {
 }
 
 // mayTake reports whether this connector may take a table that is not its own, for a table of the source (I2).
-func (c *catalog) mayTake(s *tablestate.State, source contract.Name) bool {
+func (c *catalog) mayTake(s *tablestate.State, source replica.Name) bool {
 	if c.isCopy() {
 		return c.copyObstacle(s, source) == nil
 	}
@@ -74,14 +74,14 @@ func (c *catalog) hasLostRaceFor(s *tablestate.State) bool {
 }
 
 // notOurs returns the obstacle of a table that this connector may not take.
-func (c *catalog) notOurs(t *storedTable, source contract.Name) error {
+func (c *catalog) notOurs(t *storedTable, source replica.Name) error {
 	if c.isCopy() {
-		return &contract.BlockedError{Err: fmt.Errorf("the target's table %s %w", t.name, c.copyObstacle(&t.state, source))}
+		return &replica.BlockedError{Err: fmt.Errorf("the target's table %s %w", t.name, c.copyObstacle(&t.state, source))}
 	}
 
 	s, owner := &t.state, fmt.Sprintf("another pipeline or target (%.200s)", t.state.Owner)
 	if isFormer := slices.Contains(s.FormerOwners, t.cfg.Owner); isFormer || c.claimTo(source).Adopts {
-		return &contract.BlockedError{Err: fmt.Errorf("the target has a table %s that now belongs to %s. "+
+		return &replica.BlockedError{Err: fmt.Errorf("the target has a table %s that now belongs to %s. "+
 			"To take the table back, stop that pipeline, and run penstock sync --adopt. On a server, name the table in the "+
 			"target's \"adopt\", and run penstock pipeline resume NAME --adopt", t.name, owner)}
 	}
@@ -94,6 +94,6 @@ func (c *catalog) notOurs(t *storedTable, source contract.Name) error {
 	if s.KeepsPastRows() {
 		remedy, effect = "Rename it", "take it over. Its past rows stay"
 	}
-	return &contract.BlockedError{Err: fmt.Errorf("the target has a table %s that %s. %s, or run penstock sync --adopt or name it in the "+
+	return &replica.BlockedError{Err: fmt.Errorf("the target has a table %s that %s. %s, or run penstock sync --adopt or name it in the "+
 		"target's \"adopt\" (%s) to %s", t.name, who, remedy, settingname.Of("replica.adopt"), effect)}
 }

@@ -7,8 +7,8 @@ import (
 	"os"
 	"testing"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
@@ -21,11 +21,11 @@ func describeShape(s *shapes.Shape) (text string) {
 }
 
 func TestAStyleOfNamesMergesNothing(t *testing.T) {
-	designer := plainParts(contract.Config{Names: "snake_case"}).designer
+	designer := plainParts(replica.Config{Names: "snake_case"}).designer
 
 	first := designer.Evolve(nil, define("1:CustNo", "2:cust_no", "3:OrderID")).Next
 	second := designer.Evolve(first, define("1:CustNo", "3:OrderID", "4:order_id")).Next
-	a, b := designer.TableNames(contract.Name{Table: "MyItems"}), designer.TableNames(contract.Name{Table: "my_items"})
+	a, b := designer.TableNames(replica.Name{Table: "MyItems"}), designer.TableNames(replica.Name{Table: "my_items"})
 
 	if got, want := describeShape(first)+describeShape(second), "1:cust_no_2 2:cust_no 3:order_id 1:cust_no_2 3:order_id 6:order_id_2 "; got != want {
 		t.Errorf("the columns are %s, want %s", got, want)
@@ -36,11 +36,11 @@ func TestAStyleOfNamesMergesNothing(t *testing.T) {
 }
 
 func TestANewTableNamesItsColumnsAsTheFormerOneDid(t *testing.T) {
-	designer := plainParts(contract.Config{Names: "snake_case"}).designer
+	designer := plainParts(replica.Config{Names: "snake_case"}).designer
 	d, ranked := define("1:unitPrice", "2:unit_price"), define("1:unitPrice", "2:unit_price")
 	ranked.Columns[1].NameRank = 1
 	former := designer.Evolve(designer.Evolve(nil, define("1:unitPrice")).Next, d).Next
-	inOtherStyle := plainParts(contract.Config{}).designer.Evolve(nil, define("1:unitPrice")).Next
+	inOtherStyle := plainParts(replica.Config{}).designer.Evolve(nil, define("1:unitPrice")).Next
 
 	for _, c := range []struct {
 		former *shapes.Shape
@@ -60,7 +60,7 @@ func TestANewTableNamesItsColumnsAsTheFormerOneDid(t *testing.T) {
 }
 
 func TestPastRowsFollowARenameThatComesWithAnotherEpoch(t *testing.T) {
-	designer, swapped := plainParts(contract.Config{Mode: contract.History}).designer, define("8:b", "9:a")
+	designer, swapped := plainParts(replica.Config{Mode: replica.History}).designer, define("8:b", "9:a")
 	swapped.Epoch, swapped.Columns[0].RenamedFrom, swapped.Columns[1].RenamedFrom = "other", "a", "b"
 
 	next := designer.Evolve(designer.Evolve(nil, define("1:a", "2:b")).Next, swapped).Next
@@ -72,13 +72,13 @@ func TestPastRowsFollowARenameThatComesWithAnotherEpoch(t *testing.T) {
 
 func TestAStateWithACastIsRead(t *testing.T) {
 	const path = "testdata/state-v5-cast.json"
-	cfg, d := contract.Config{}, define("1:total")
+	cfg, d := replica.Config{}, define("1:total")
 	d.Columns[0].RenamedFrom = "Amount"
 	if err := cfg.UseTypes(`[{"column": "t.Amount", "to": "numeric(12,2)"}]`, 38); err != nil {
 		t.Fatal(err)
 	}
 	designer := plainParts(cfg).designer
-	want, _ := json.Marshal(tablestate.State{Version: 5, Mode: contract.Mirror, Live: designer.Evolve(nil, d).Next})
+	want, _ := json.Marshal(tablestate.State{Version: 5, Mode: replica.Mirror, Live: designer.Evolve(nil, d).Next})
 
 	stored, err := os.ReadFile(path)
 	if err != nil || !bytes.Equal(stored, want) {
@@ -91,11 +91,11 @@ func TestAStateWithACastIsRead(t *testing.T) {
 }
 
 func TestAStyleOfNamesLeavesTheAddedColumnsTheirNames(t *testing.T) {
-	designer := plainParts(contract.Config{Names: "lower", Mode: contract.History}).designer
+	designer := plainParts(replica.Config{Names: "lower", Mode: replica.History}).designer
 
 	shape := designer.Evolve(nil, define("1:id", "2:_OP")).Next
 
-	if got := describeShape(shape) + shape.Table().ColumnWith(contract.RoleOp).Name; got != "1:id 2:_op_2 _op" {
+	if got := describeShape(shape) + shape.Table().ColumnWith(replica.RoleOp).Name; got != "1:id 2:_op_2 _op" {
 		t.Errorf("the columns are %s", got)
 	}
 }

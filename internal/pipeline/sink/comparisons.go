@@ -6,11 +6,11 @@ import (
 	"errors"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/load"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
@@ -26,7 +26,7 @@ import (
 // the table loaded.
 
 // beginComparison accepts or declines the comparison of a mark.
-func (t *replica) beginComparison(ctx context.Context, r *streamformat.Record) error {
+func (t *tableReplica) beginComparison(ctx context.Context, r *streamformat.Record) error {
 	if err := t.writer.abandonRanges(r.Reason); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (t *replica) beginComparison(ctx context.Context, r *streamformat.Record) e
 }
 
 // acceptComparison gives the table the state for the comparison of a mark.
-func (t *replica) acceptComparison(ctx context.Context, r *streamformat.Record) error {
+func (t *tableReplica) acceptComparison(ctx context.Context, r *streamformat.Record) error {
 	next, shape := t.table.state, t.table.comparedShape(r.Definition).InEpochOf(r.Definition)
 	isAdopted, isPrepared := next.Live == nil || next.SkipsChanges, next.Live == nil && next.IsPrepared
 	next.BeginComparison(r, shape)
@@ -128,7 +128,7 @@ func (t *storedTable) checkComparability(ctx context.Context, d *tablestream.Def
 // source's rules hide or embed.
 func (t *storedTable) whyNotCompared(d *tablestream.Definition, hidden string) string {
 	switch {
-	case t.cfg.Mode == contract.History:
+	case t.cfg.Mode == replica.History:
 		return comparisons.WhyHistory
 	case len(d.Key) == 0:
 		return "it has no key"
@@ -181,7 +181,7 @@ func (t *storedTable) inheritRows(former *tablestate.State) {
 // its rows hide. For a table that waits, it checks again whether it would accept a comparison. If not, the table asks for a
 // load at once, so that it can share the load of other targets, instead of declining a comparison and having the source read
 // again.
-func (t *replica) reviewComparability(r *streamformat.Record) {
+func (t *tableReplica) reviewComparability(r *streamformat.Record) {
 	switch s := &t.table.state; {
 	case s.IsCurrent() && !s.HasLoad() && !s.IsComparing:
 		s.Hidden = r.Hidden
@@ -192,7 +192,7 @@ func (t *replica) reviewComparability(r *streamformat.Record) {
 }
 
 // describeComparison adds to a status whether the table is being compared or could be, or else why it waits for a load.
-func (t *replica) describeComparison(s *tablestate.State, status *connectapi.TableStatus) {
+func (t *tableReplica) describeComparison(s *tablestate.State, status *connectapi.TableStatus) {
 	switch {
 	case s.IsDropped:
 	case s.IsComparing:

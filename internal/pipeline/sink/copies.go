@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
@@ -25,7 +25,7 @@ func (c *catalog) isCopy() bool { return c.cfg.Copy != "" }
 func (c *catalog) holdsSwaps() bool { return c.cfg.Copy == copies.Loads }
 
 // copyObstacle returns why a copy may not take a table that exists, or nil.
-func (c *catalog) copyObstacle(s *tablestate.State, source contract.Name) error {
+func (c *catalog) copyObstacle(s *tablestate.State, source replica.Name) error {
 	switch {
 	case slices.Contains(s.FormerOwners, c.cfg.Owner):
 		return errors.New("was taken over by another copy or pipeline. Run only one at a time")
@@ -34,7 +34,7 @@ func (c *catalog) copyObstacle(s *tablestate.State, source contract.Name) error 
 	case s.Version != 0 && s.Copy == "":
 		return fmt.Errorf("belongs to a pipeline (%.200s), and a copy never replaces such a table. Drop it, or choose another target",
 			s.Owner)
-	case c.cfg.Mode != contract.Mirror || s.KeepsPastRows():
+	case c.cfg.Mode != replica.Mirror || s.KeepsPastRows():
 		return errors.New("can't be replaced, since this target only appends rows. Remove the table, or choose another target")
 	case !matchesAny(c.cfg.Adopted, source):
 		return errors.New("exists already. To replace it, add --replace. A SQL target also takes --append or --upsert")
@@ -56,8 +56,8 @@ func (t *storedTable) firstCopyState(former tablestate.State) tablestate.CopySta
 // holdSwap lets a complete staging table wait for the second step.
 func (ld *loader) holdSwap(ctx context.Context) error {
 	if replacer := ld.target.Replacer; replacer != nil {
-		keep := func(ctx context.Context, s *contract.Step) error { return replacer.KeepConstraints(ctx, s.Table) }
-		if err := ld.table.asLongStep(keep)(ctx, &contract.Step{Table: ld.table.encoder.Table}); err != nil {
+		keep := func(ctx context.Context, s *replica.Step) error { return replacer.KeepConstraints(ctx, s.Table) }
+		if err := ld.table.asLongStep(keep)(ctx, &replica.Step{Table: ld.table.encoder.Table}); err != nil {
 			return err
 		}
 	}
@@ -105,7 +105,7 @@ func (ld *loader) swapCopy(ctx context.Context) error {
 	const changesPerMessage = 15
 	for changes := range slices.Chunk(describeChanges(before, after), changesPerMessage) {
 		ld.task.Status.Set(connectapi.Condition{
-			Code:     contract.CodeRedefined,
+			Code:     replica.CodeRedefined,
 			Subject:  connectapi.Subject{Topic: ld.table.state.Topic, Table: ld.table.name.String(), Column: changes[0].part},
 			Severity: connectapi.SeverityWarning,
 			Message:  fmt.Sprintf("in table %s, the copy has %s", ld.table.name, joinChanges(changes)),
@@ -117,7 +117,7 @@ func (ld *loader) swapCopy(ctx context.Context) error {
 // partChange is what a swap has done to a part of a table.
 type partChange struct{ part, text string }
 
-// describeChanges compares two results of [contract.Replacer.ListParts].
+// describeChanges compares two results of [replica.Replacer.ListParts].
 func describeChanges(before, after map[string]string) (changes []partChange) {
 	isDropped := func(part string) bool {
 		_, existed := before[part]
@@ -147,7 +147,7 @@ func joinChanges(changes []partChange) string {
 
 // describeCopy shows a table as streaming exactly if it has done the present step of the copy. The command takes that state as
 // the sign that it can go on.
-func (t *replica) describeCopy(s *tablestate.State, status *connectapi.TableStatus) {
+func (t *tableReplica) describeCopy(s *tablestate.State, status *connectapi.TableStatus) {
 	switch {
 	case s.IsHeld() && t.catalog.holdsSwaps():
 		status.State = connectapi.TableStreaming

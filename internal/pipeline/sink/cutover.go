@@ -7,18 +7,18 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // ownTables are all tables that belong to the sink.
 type ownTables struct {
-	contract.OwnTables
-	absent []*contract.Table // tables that have a state, but do not exist or were never written
+	replica.OwnTables
+	absent []*replica.Table // tables that have a state, but do not exist or were never written
 }
 
 // handleObjects is the [dbobjects.Handler].
@@ -28,14 +28,14 @@ func (s *scanSession) handleObjects(ctx context.Context, r dbobjects.Request) (d
 	if finisher == nil || keeper == nil {
 		return dbobjects.Response{}, errors.New("only a SQL database has views, routines and triggers")
 	}
-	return keeper.HandleObjects(ctx, r, func() (contract.OwnTables, error) {
+	return keeper.HandleObjects(ctx, r, func() (replica.OwnTables, error) {
 		own, err := s.listOwn(ctx, finisher)
 		return own.OwnTables, err
 	})
 }
 
 // openCutover returns what each request of a cutover works with.
-func (s *scanSession) openCutover(ctx context.Context) (_ contract.Finisher, own ownTables, err error) {
+func (s *scanSession) openCutover(ctx context.Context) (_ replica.Finisher, own ownTables, err error) {
 	// A copy from several servers hands over the merged tables, and not each server's part. So it needs a session that sees
 	// whole tables.
 	if s.shared != nil {
@@ -45,7 +45,7 @@ func (s *scanSession) openCutover(ctx context.Context) (_ contract.Finisher, own
 	}
 
 	finisher := s.target.Finisher
-	if finisher == nil || s.cfg.Mode != contract.Mirror {
+	if finisher == nil || s.cfg.Mode != replica.Mirror {
 		return nil, own, fmt.Errorf("%w: only a mirror in a SQL database can be cut over", tablescan.ErrUnsupported)
 	}
 	own, err = s.listOwn(ctx, finisher)
@@ -89,9 +89,9 @@ func (s *scanSession) handOver(ctx context.Context, _ calls.None) (none calls.No
 	return none, finisher.HandOver(ctx, slices.Concat(own.Current, own.Dropped, own.absent))
 }
 
-func (s *scanSession) listOwn(ctx context.Context, finisher contract.Finisher) (ownTables, error) {
+func (s *scanSession) listOwn(ctx context.Context, finisher replica.Finisher) (ownTables, error) {
 	var own ownTables
-	own.Topics = map[contract.Name]string{}
+	own.Topics = map[replica.Name]string{}
 	names, err := finisher.ListTables(ctx)
 	if err != nil {
 		return own, err
@@ -109,7 +109,7 @@ func (s *scanSession) listOwn(ctx context.Context, finisher contract.Finisher) (
 			return own, fmt.Errorf("table %s: %w", name, err)
 		case t.state.Owner != s.cfg.Owner:
 		case !t.exists || t.state.Live == nil:
-			own.absent = append(own.absent, &contract.Table{Name: name})
+			own.absent = append(own.absent, &replica.Table{Name: name})
 		default:
 			l, err := t.newEncoder(name, t.state.Live, false)
 			if err != nil {
@@ -133,7 +133,7 @@ func (own ownTables) findSources(sequences []tablescan.Sequence) {
 	}
 
 	prefix, _, _ := strings.Cut(own.Topics[own.Current[0].Name], ".table.")
-	byTopic := map[string]contract.Name{}
+	byTopic := map[string]replica.Name{}
 	for _, sequence := range sequences {
 		byTopic[streamformat.TopicOf(prefix, sequence.Table)] = sequence.Table
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 )
 
 // After a cutover, an application writes rows that exist nowhere else. The pipeline remembers that it has ended, but a new
@@ -30,7 +30,7 @@ func (c *catalog) checkCutoverMark(ctx context.Context, t *storedTable) (err err
 		return err
 	}
 
-	return notOursError{&contract.BlockedError{
+	return notOursError{&replica.BlockedError{
 		Err: fmt.Errorf("a cutover has handed table %s over to an application at %.40s, so no pipeline writes it, even if "+
 			"it may adopt it. To give up the application's rows, remove the cutover's mark in the target: %s",
 			name, mark.Time, mark.Removal),

@@ -4,13 +4,13 @@ import (
 	"context"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 )
 
 // noteDetails gives the columns of a scan the details that the target keeps. The first columns must be those of the source.
-func (s *setup) noteDetails(ctx context.Context, enc *rowbuffer.Encoder, columns []contract.Column) error {
+func (s *setup) noteDetails(ctx context.Context, enc *rowbuffer.Encoder, columns []replica.Column) error {
 	if s.target.DetailKeeper == nil {
 		return nil
 	}
@@ -30,7 +30,7 @@ func (s *setup) noteDetails(ctx context.Context, enc *rowbuffer.Encoder, columns
 }
 
 // sourceDetails returns the details of a source's column that survive in the target, after noteDetails.
-func sourceDetails(enc *rowbuffer.Encoder, columns []contract.Column, column int) table.Details {
+func sourceDetails(enc *rowbuffer.Encoder, columns []replica.Column, column int) table.Details {
 	kept := columns[column].Type.Details
 	if cast := enc.Casts[column]; cast != nil {
 		return cast.Details(kept)

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
@@ -25,7 +25,7 @@ func (sc *schemaChanger) tryDirectLoad(
 	ctx context.Context, next tablestate.State, shape *shapes.Shape, d *tablestream.Definition,
 ) (isTried bool, _ error) {
 	loader, isFirst := sc.target.DirectLoader, next.Live == nil && next.Staged == nil
-	if loader == nil || !sc.table.wasAdoptedEmpty || !isFirst || next.Mode != contract.Mirror || d.IsOnlyCopy {
+	if loader == nil || !sc.table.wasAdoptedEmpty || !isFirst || next.Mode != replica.Mirror || d.IsOnlyCopy {
 		return false, nil
 	}
 
@@ -42,7 +42,7 @@ func (sc *schemaChanger) tryDirectLoad(
 func (t *storedTable) isLoadedDirectly() bool {
 	s := &t.stored
 	isFirstLoad := s.HasLoad() && !s.HasLoaded
-	return s.IsPrepared && s.Mode == contract.Mirror && isFirstLoad && s.Staged == nil && t.target.DirectLoader != nil
+	return s.IsPrepared && s.Mode == replica.Mirror && isFirstLoad && s.Staged == nil && t.target.DirectLoader != nil
 }
 
 // checkDirectLoad is called when the sink or the source resumes a load. A user who has stopped a first load may well have emptied

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
@@ -21,7 +21,7 @@ import (
 )
 
 // Open returns a sink task that keeps replicas in a target, and closes that with itself. ctx is that of connectapi.Sink.Open.
-func Open(ctx context.Context, host connectapi.SinkContext, cfg contract.Config, target contract.Target) (connectapi.SinkTask, error) {
+func Open(ctx context.Context, host connectapi.SinkContext, cfg replica.Config, target replica.Target) (connectapi.SinkTask, error) {
 	waiting, err := readWaitingDecisions(cfg)
 	if err = errors.Join(err, checkClaim(cfg.Claim)); err != nil {
 		return nil, errors.Join(err, target.Close(ctx))
@@ -59,7 +59,7 @@ type dispatcher struct {
 	task         *table.Task
 	waiting      waitingDecisions
 	transactions *transactions // nil unless the task keeps transactions whole
-	newReplica   func(*storedTable) *replica
+	newReplica   func(*storedTable) *tableReplica
 
 	topics     map[string]*topic
 	sorted     []*topic // see topicsInOrder; nil after a change of topics
@@ -75,7 +75,7 @@ type topic struct {
 	partition  connectapi.TopicPartition
 	definition *tablestream.Definition // of the last record
 	isIgnored  bool                    // replica.tables does not name it
-	replica    *replica                // nil before the first record, and after an error
+	replica    *tableReplica           // nil before the first record, and after an error
 	hold       *table.Hold             // nil if all records are durable
 	heldFrom   int64                   // the offset of the hold's first record
 	last       int64                   // the offset of the last record
@@ -411,7 +411,7 @@ func (d *dispatcher) fail(t *topic, err error) error {
 	}
 
 	failure := &table.Error{Table: t.definition.Name.String(), Err: err}
-	if blocked, isBlocked := errors.AsType[*contract.BlockedError](err); isBlocked && errclass.Is(err, errclass.Blocked) {
+	if blocked, isBlocked := errors.AsType[*replica.BlockedError](err); isBlocked && errclass.Is(err, errclass.Blocked) {
 		failure.Remedy = blocked.Remedy
 	}
 	hold := t.hold
@@ -547,7 +547,7 @@ func (d *dispatcher) Close(ctx context.Context) error {
 }
 
 // openReplica returns the replica for a topic whose next record has an origin and a definition.
-func (d *dispatcher) openReplica(ctx context.Context, of *topic, origin connectapi.Origin, def *tablestream.Definition) (*replica, error) {
+func (d *dispatcher) openReplica(ctx context.Context, of *topic, origin connectapi.Origin, def *tablestream.Definition) (*tableReplica, error) {
 	stored, err := d.catalog.find(ctx, origin.Topic, def)
 	if err != nil {
 		return nil, err

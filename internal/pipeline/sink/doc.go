@@ -1,11 +1,11 @@
-// Package sink is the sink's half of the engine. It applies table streams to a [contract.Target], for package replica.
+// Package sink is the sink's half of the engine. It applies table streams to a [replica.Target], for package replicasink.
 //
 // # The way of a record
 //
 // The dispatcher passes each record to the replica of its topic. The replica asks the state machine (package follow) for the
 // record's actions, and has its parts carry them out. A part only calls those that are listed after it:
 //
-//	replica        begins comparisons (comparisons.go), and settles the past values of hidden columns (pastvalues.go)
+//	tableReplica   begins comparisons (comparisons.go), and settles the past values of hidden columns (pastvalues.go)
 //	loader         begins and ends loads, and swaps staging tables in
 //	fullSchema     gives the table its indexes and constraints
 //	schemaChanger  creates, alters and archives the table, or has it fed until its rebuild (rebuilds.go). It also renames it

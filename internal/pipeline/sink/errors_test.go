@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
@@ -21,10 +21,10 @@ func TestAnErrorKeepsItsCauseWhenItGetsAnotherMeaning(t *testing.T) {
 		err  error
 		want errclass.Class
 	}{
-		"with two marks":         {fmt.Errorf("%w: %w", contract.ErrPending, rejected), errclass.Pending | errclass.Rejected},
-		"while the table waits":  {keepWaiting(&contract.BlockedError{Err: cause}), errclass.Waiting},
+		"with two marks":         {fmt.Errorf("%w: %w", replica.ErrPending, rejected), errclass.Pending | errclass.Rejected},
+		"while the table waits":  {keepWaiting(&replica.BlockedError{Err: cause}), errclass.Waiting},
 		"a row in a transaction": {fmt.Errorf("writing: %w", abort(rejected)), errclass.Held},
-		"DDL in a transaction":   {abort(fmt.Errorf("%w: %w", contract.ErrNeedsLoad, cause)), errclass.Aborted},
+		"DDL in a transaction":   {abort(fmt.Errorf("%w: %w", replica.ErrNeedsLoad, cause)), errclass.Aborted},
 		"in a prepared table":    {abort(prepared.interpret(rejected)), errclass.Blocked},
 		"in a writer of ranges":  {prepared.failureOf(rejected), errclass.Blocked},
 		"in a spool":             {errclass.Reclassify(0, connectapi.Retry(cause, 0)), 0},

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
@@ -19,7 +19,7 @@ import (
 // canErase reports whether the table could drop an excluded column now.
 func (t *storedTable) canErase() bool {
 	s := &t.state
-	dropsColumns := s.Mode == contract.Mirror && t.cfg.SchemaChanges != contract.KeepColumns && !s.IsPrepared
+	dropsColumns := s.Mode == replica.Mirror && t.cfg.SchemaChanges != replica.KeepColumns && !s.IsPrepared
 	return t.traits.ErasesColumns && dropsColumns && s.IsCurrent() && !s.HasLoad() && !s.IsComparing
 }
 

@@ -9,15 +9,15 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
-// fullSchema gives a table the indexes and constraints of its source, if the target is a [contract.Furnisher].
+// fullSchema gives a table the indexes and constraints of its source, if the target is a [replica.Furnisher].
 type fullSchema struct {
 	*setup
 	catalog      *catalog
@@ -74,7 +74,7 @@ func (fs *fullSchema) release(ctx context.Context, r *streamformat.Record) error
 		return nil
 	}
 
-	fs.task.Status.Clear(contract.CodeSchemaLeftOut, fs.table.subject())
+	fs.task.Status.Clear(replica.CodeSchemaLeftOut, fs.table.subject())
 	return fs.table.interpret(furnisher.Release(fs.transactions.withOpen(ctx), fs.table.encoder.Table))
 }
 
@@ -88,7 +88,7 @@ func (sc *schemaChanger) withStructure(r *streamformat.Record, created *shapes.S
 
 	created.Layout = created.LayoutFor(structure)
 	structure.ForeignKeys, structure.ReferencedBy = nil, nil
-	return func(ctx context.Context, s *contract.Step) error {
+	return func(ctx context.Context, s *replica.Step) error {
 		s.Structure = structure
 		return call(ctx, s)
 	}
@@ -133,7 +133,7 @@ func (fs *fullSchema) takeStructure(ctx context.Context, r *streamformat.Record)
 }
 
 func (fs *fullSchema) applyStructure(
-	ctx context.Context, f contract.Furnisher, structure *tablestream.Structure, digest [sha256.Size]byte,
+	ctx context.Context, f replica.Furnisher, structure *tablestream.Structure, digest [sha256.Size]byte,
 ) error {
 	// The pause before a retry is this multiple of the attempt's duration. Otherwise a large index or a validation that keeps
 	// failing would leave no time for the table's changes.
@@ -142,9 +142,9 @@ func (fs *fullSchema) applyStructure(
 		return err
 	}
 
-	call := &contract.Call{Kind: contract.CallFurnish}
-	began, step := time.Now(), contract.Step{Table: fs.table.encoder.Table, From: fs.table.encoder.Table, Structure: structure}
-	furnish := fs.table.asLongStep(func(ctx context.Context, s *contract.Step) (err error) {
+	call := &replica.Call{Kind: replica.CallFurnish}
+	began, step := time.Now(), replica.Step{Table: fs.table.encoder.Table, From: fs.table.encoder.Table, Structure: structure}
+	furnish := fs.table.asLongStep(func(ctx context.Context, s *replica.Step) (err error) {
 		call.Furnishing, err = f.Furnish(ctx, s)
 		return err
 	})
@@ -177,7 +177,7 @@ func (fs *fullSchema) showOmissions(all []tablestream.Omission, needsWarning boo
 	fs.applied.report = report
 
 	c := connectapi.Condition{
-		Code:     contract.CodeSchemaLeftOut,
+		Code:     replica.CodeSchemaLeftOut,
 		Subject:  fs.table.subject(),
 		Severity: connectapi.SeverityInfo,
 		Message:  fmt.Sprintf("table %s lacks %s", fs.table.name, report),

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -38,7 +38,7 @@ func (w *tableWriter) markGap(r *streamformat.Record) error {
 	}
 
 	isEmpty := w.table.state.LastID+1 == w.table.state.FirstID
-	if w.table.state.Mode != contract.History || isEmpty && mark == "" {
+	if w.table.state.Mode != replica.History || isEmpty && mark == "" {
 		return nil
 	}
 	return w.fill(r, func(b *rowbuffer.Builder, r *streamformat.Record) error { return b.AddTruncation(r, mark) })
@@ -62,7 +62,7 @@ func (w *tableWriter) endGap(r *streamformat.Record) error {
 // warnOfGap reports the table's gap, if it has one.
 func (t *storedTable) warnOfGap() {
 	if g := t.state.Gap; g != (tablestate.Gap{}) {
-		t.warnOf(g, t.state.Mode == contract.History)
+		t.warnOf(g, t.state.Mode == replica.History)
 	}
 }
 
@@ -99,7 +99,7 @@ func (t *storedTable) continueAfter(predecessor tablestate.State, topic string) 
 
 // findPredecessor is called for a table with past rows that does not exist. It may have been dropped by somebody, or
 // archived by an earlier task that has not got to create its successor. former is the state that is stored under its name.
-func (t *replica) findPredecessor(ctx context.Context, former tablestate.State, origin connectapi.Origin) error {
+func (t *tableReplica) findPredecessor(ctx context.Context, former tablestate.State, origin connectapi.Origin) error {
 	if former.Owner == t.cfg.Owner && former.Topic == origin.Topic && former.HasLoaded && !former.IsDropped {
 		t.table.continueAfter(former, origin.Topic)
 		t.table.noteGap("somebody has dropped the table, with its past rows")
@@ -125,6 +125,6 @@ func (t *replica) findPredecessor(ctx context.Context, former tablestate.State, 
 	return nil
 }
 
-func (t *storedTable) archiveName(number int) contract.Name {
-	return contract.Name{Namespace: t.name.Namespace, Table: t.designer.WithSuffix(t.name.Table, "_archived_"+strconv.Itoa(number))}
+func (t *storedTable) archiveName(number int) replica.Name {
+	return replica.Name{Namespace: t.name.Namespace, Table: t.designer.WithSuffix(t.name.Table, "_archived_"+strconv.Itoa(number))}
 }

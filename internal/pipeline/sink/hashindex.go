@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 )
 
@@ -25,8 +25,8 @@ const (
 
 // hashIndex is what a task knows about the index of a table's hashes.
 type hashIndex struct {
-	of      *contract.Table // the table that has it; a step that may replace the table also replaces this description
-	retryAt time.Time       // zero unless the last attempt has failed
+	of      *replica.Table // the table that has it; a step that may replace the table also replaces this description
+	retryAt time.Time      // zero unless the last attempt has failed
 }
 
 // indexHashes has the target build the index, if the buffer needs it. It is called after each record.
@@ -38,14 +38,14 @@ func (w *tableWriter) indexHashes(ctx context.Context) error {
 
 	// A target that keeps transactions whole builds the index with the load, since all tables would wait for this one. So it
 	// only lacks the index if the user has changed that setting. The build must not meet the locks of the open transaction.
-	build := func(ctx context.Context, s *contract.Step) error { return indexer.IndexHashes(ctx, s.Table) }
+	build := func(ctx context.Context, s *replica.Step) error { return indexer.IndexHashes(ctx, s.Table) }
 	if w.transactions == nil {
 		build = w.table.asLongStep(build)
 	} else if w.transactions.open != nil {
 		return nil
 	}
 
-	began, step := time.Now(), &contract.Step{Table: w.buffer.Encoder.Table, From: w.buffer.Encoder.Table}
+	began, step := time.Now(), &replica.Step{Table: w.buffer.Encoder.Table, From: w.buffer.Encoder.Table}
 	defer w.table.showIfSlow(step)()
 
 	// If somebody has dropped or altered the table, the write of the buffer finds that out too, and handles it.
@@ -62,16 +62,16 @@ func (w *tableWriter) indexHashes(ctx context.Context) error {
 	return nil
 }
 
-// find calls [contract.Target.Find]. That may go on in the background if it has to scan the table.
+// find calls [replica.Target.Find]. That may go on in the background if it has to scan the table.
 func (w *tableWriter) find(ctx context.Context, wanted map[string]int) (found map[string][]int64, err error) {
 	if w.index.retryAt.IsZero() {
 		return w.calls.find(ctx, w.table.encoder.Table, wanted)
 	}
 
-	scan := w.table.asLongStep(func(ctx context.Context, s *contract.Step) (err error) {
+	scan := w.table.asLongStep(func(ctx context.Context, s *replica.Step) (err error) {
 		found, err = w.target.Find(ctx, s.Table, wanted)
 		return err
 	})
-	err = scan(ctx, &contract.Step{Table: w.table.encoder.Table})
+	err = scan(ctx, &replica.Step{Table: w.table.encoder.Table})
 	return found, err
 }

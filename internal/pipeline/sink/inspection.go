@@ -16,7 +16,7 @@ import (
 // inspects all its tables in regular passes. It forgets a table that is not as it has left it. The leader sends a barrier for
 // each table that no task reports. That barrier opens the table again, and the task then finds that it needs a load.
 //
-// A table that is restored alone from a dump keeps its state, since that is in another table. Only an [contract.Identifier]
+// A table that is restored alone from a dump keeps its state, since that is in another table. Only an [replica.Identifier]
 // shows that it is no longer the same table. Identities are not stored, so such a restore is noticed only while the task runs.
 
 const (

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
@@ -30,7 +30,7 @@ import (
 // mayLeaveOut reports whether the table leaves refused rows out. It does not if it may have the only copy of its rows, since no
 // later load could bring them back.
 func (t *storedTable) mayLeaveOut() bool {
-	return t.cfg.LeavesOutRows && t.state.Mode == contract.Mirror && !t.state.IsOnlyCopy && t.catalog.shared == nil
+	return t.cfg.LeavesOutRows && t.state.Mode == replica.Mirror && !t.state.IsOnlyCopy && t.catalog.shared == nil
 }
 
 // tooManyError is the error of a write after which a table would leave out too many rows.
@@ -38,24 +38,24 @@ type tooManyError struct{ rows tablestate.LeftOutRows }
 
 func (e tooManyError) Error() string {
 	last := e.rows[len(e.rows)-1]
-	return fmt.Sprintf("the target refuses more rows than the %d that a table may leave out, such as %s", contract.MaxLeftOutRows,
+	return fmt.Sprintf("the target refuses more rows than the %d that a table may leave out, such as %s", replica.MaxLeftOutRows,
 		describeLeftOut(last))
 }
 
 // writeBatches writes the batches of the buffer with the table's state, and leaves out the rows that the target refuses.
-func (w *tableWriter) writeBatches(ctx context.Context, batches []*contract.Batch) error {
+func (w *tableWriter) writeBatches(ctx context.Context, batches []*replica.Batch) error {
 	t, next := w.table, w.table.state
 	rows := next.LeftOut.In(t.encoder.IsStaged)
 	if len(*rows) > 0 {
 		*rows = w.followLeftOut(*rows, batches)
-		batches = slices.DeleteFunc(slices.Clone(batches), func(b *contract.Batch) bool { return len(b.Rows) == 0 })
+		batches = slices.DeleteFunc(slices.Clone(batches), func(b *replica.Batch) bool { return len(b.Rows) == 0 })
 	}
 	if t.wantsRowsWithoutSourceKey(*rows) {
-		return fmt.Errorf("%w: a row that it has left out has changed, and can't be read by its key", contract.ErrNeedsLoad)
+		return fmt.Errorf("%w: a row that it has left out has changed, and can't be read by its key", replica.ErrNeedsLoad)
 	}
 
 	err := t.write(ctx, next, batches)
-	if refusal, isRefusal := errors.AsType[*contract.RefusalError](err); isRefusal {
+	if refusal, isRefusal := errors.AsType[*replica.RefusalError](err); isRefusal {
 		// This is the old table, which is only fed until its rebuild. The rejection ends the feed. If the changes were held
 		// instead, the rebuild would wait behind them.
 		if len(refusal.Rows) == 0 && next.IsFeeding() {
@@ -82,7 +82,7 @@ func (w *tableWriter) writeBatches(ctx context.Context, batches []*contract.Batc
 }
 
 // deleteRefused deletes the older versions of refused rows, and stores a state that has their keys.
-func (t *storedTable) deleteRefused(ctx context.Context, next tablestate.State, refusal *contract.RefusalError) error {
+func (t *storedTable) deleteRefused(ctx context.Context, next tablestate.State, refusal *replica.RefusalError) error {
 	deletes, err := t.encoder.DeletesFor(refusal.Rows)
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func (t *storedTable) deleteRefused(ctx context.Context, next tablestate.State, 
 	// The task may be killed between the deletes and the state. The refused patch then comes again, and if a correction follows
 	// it, the target would accept it and make a row that lacks values. So the keys of refused patches are stored first, with
 	// the former position.
-	if slices.ContainsFunc(refusal.Rows, func(r contract.RefusedRow) bool { return r.Batch.Op == contract.Patch }) {
+	if slices.ContainsFunc(refusal.Rows, func(r replica.RefusedRow) bool { return r.Batch.Op == replica.Patch }) {
 		guarded := t.stored
 		rows := guarded.LeftOut.In(t.encoder.IsStaged)
 		*rows = rows.With(leftOutRowsOf(t.encoder, refusal))
@@ -99,11 +99,11 @@ func (t *storedTable) deleteRefused(ctx context.Context, next tablestate.State, 
 			return err
 		}
 	}
-	return t.write(ctx, next, []*contract.Batch{deletes})
+	return t.write(ctx, next, []*replica.Batch{deletes})
 }
 
 // followLeftOut returns the rows that stay left out after some batches. It removes the patches of such rows from the batches.
-func (w *tableWriter) followLeftOut(rows tablestate.LeftOutRows, batches []*contract.Batch) tablestate.LeftOutRows {
+func (w *tableWriter) followLeftOut(rows tablestate.LeftOutRows, batches []*replica.Batch) tablestate.LeftOutRows {
 	rows = slices.Clone(rows)
 	byKey := make(map[tablescan.Tuple]*tablestate.LeftOutRow, len(rows))
 	for i := range rows {
@@ -113,7 +113,7 @@ func (w *tableWriter) followLeftOut(rows tablestate.LeftOutRows, batches []*cont
 	for _, b := range batches {
 		b.Rows = slices.DeleteFunc(b.Rows, func(row []byte) bool {
 			key := w.table.encoder.KeyOf(b, row)
-			if b.Op != contract.Patch {
+			if b.Op != replica.Patch {
 				delete(byKey, key)
 				return false
 			}
@@ -131,7 +131,7 @@ func (t *storedTable) wantsRowsWithoutSourceKey(rows tablestate.LeftOutRows) boo
 	return slices.ContainsFunc(rows, func(row tablestate.LeftOutRow) bool { return row.IsWanted }) && !t.encoder.HasSourceKey()
 }
 
-func leftOutRowsOf(enc *rowbuffer.Encoder, refusal *contract.RefusalError) (rows tablestate.LeftOutRows) {
+func leftOutRowsOf(enc *rowbuffer.Encoder, refusal *replica.RefusalError) (rows tablestate.LeftOutRows) {
 	const maxReasonBytes = 300
 	for _, r := range refusal.Rows {
 		rows = append(rows, tablestate.LeftOutRow{
@@ -249,7 +249,7 @@ func visibleLeftOut(s *tablestate.State) tablestate.LeftOutRows {
 }
 
 // warnOfLeftOut makes the lasting warning about refused rows agree with the stored state.
-func (t *storedTable) warnOfLeftOut(name contract.Name) {
+func (t *storedTable) warnOfLeftOut(name replica.Name) {
 	subject, rows := connectapi.Subject{Topic: t.stored.Topic}, visibleLeftOut(&t.stored)
 	if len(rows) == 0 {
 		t.task.Status.Resolve(connectapi.Resolution{Code: streamspec.CodeRowsRefused, Subject: subject})
@@ -295,7 +295,7 @@ func leftOutInSwap(before *tablestate.State) (ids []string, _ error) {
 	// If both tables have the same fields, a row that the staging table refuses must have changed since the old table took it.
 	// The old table has missed that change, so its version of the row is outdated and may go.
 	hasSameFields := before.Live != nil && before.Live.HasColumnsOf(before.Staged.Definition()) &&
-		len((&contract.Step{From: before.Live.Table(), Table: before.Staged.Table()}).Alterations()) == 0
+		len((&replica.Step{From: before.Live.Table(), Table: before.Staged.Table()}).Alterations()) == 0
 	if hasSameFields && before.Load != nil && before.Load.WasOutdated {
 		return nil, nil
 	}
@@ -324,13 +324,13 @@ func errRebuildRefused(before *tablestate.State, id string) error {
 
 // swapUnlessRowsAreLost is the Swap of the target for a table with a state.
 func (ld *loader) swapUnlessRowsAreLost(before *tablestate.State) stepFunc {
-	return func(ctx context.Context, s *contract.Step) (err error) {
+	return func(ctx context.Context, s *replica.Step) (err error) {
 		if s.LeftOut, err = leftOutInSwap(before); err != nil {
 			return err
 		}
 
 		err = ld.target.Swap(ctx, s)
-		if refusal, isRefusal := errors.AsType[*contract.RefusalError](err); isRefusal && len(refusal.Rows) > 0 {
+		if refusal, isRefusal := errors.AsType[*replica.RefusalError](err); isRefusal && len(refusal.Rows) > 0 {
 			return errRebuildRefused(before, refusal.Rows[0].ID)
 		}
 		return err
@@ -350,13 +350,13 @@ const refusalsFormat = 1
 func (r *refusals) failsLoad() bool { return r.Failure != "" || r.Rows.AreTooMany() }
 
 // addBatch writes rows of a range, and notes those that the target refuses.
-func (s *rangeSession) addBatch(ctx context.Context, number int64, batch *contract.Batch) error {
+func (s *rangeSession) addBatch(ctx context.Context, number int64, batch *replica.Batch) error {
 	if s.refusals.failsLoad() {
 		return nil
 	}
 
 	err := s.ranges.Add(ctx, number, batch)
-	refusal, isRefusal := errors.AsType[*contract.RefusalError](err)
+	refusal, isRefusal := errors.AsType[*replica.RefusalError](err)
 	switch {
 	case !isRefusal:
 		return err
@@ -392,7 +392,7 @@ func (r refusals) receiptData() []byte {
 
 // takeRefusals notes the refusals in the receipt of a writer. They may end the load.
 func (ld *loader) takeRefusals(data []byte) error {
-	r, err := contract.DecodeReceipt[refusals](data, refusalsFormat)
+	r, err := replica.DecodeReceipt[refusals](data, refusalsFormat)
 	if err != nil {
 		return ld.writer.giveUpRanges(err)
 	}

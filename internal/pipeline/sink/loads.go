@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -78,7 +78,7 @@ func (ld *loader) prepareLoad(ctx context.Context, r *streamformat.Record) (next
 	if err := ld.table.checkOwnColumns(ctx, r.Definition); err != nil {
 		return next, err
 	}
-	if ld.table.state.Mode != contract.Mirror && ld.table.state.Live != nil {
+	if ld.table.state.Mode != replica.Mirror && ld.table.state.Live != nil {
 		if err := ld.schema.alter(ctx, r); err != nil {
 			return next, err
 		}
@@ -144,7 +144,7 @@ func (ld *loader) swap(ctx context.Context) error {
 		return err
 	}
 	err := ld.table.change(ctx, next, before.Live, ld.swapUnlessRowsAreLost(&before))
-	if errclass.Is(err, errclass.Rejected) && before.Mode == contract.Mirror {
+	if errclass.Is(err, errclass.Rejected) && before.Mode == replica.Mirror {
 		ld.awaitSwap(before, err, time.Since(began))
 		return nil
 	}

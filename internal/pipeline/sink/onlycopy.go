@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -31,7 +31,7 @@ func (ld *loader) beginPartial(ctx context.Context, r *streamformat.Record) erro
 	t, s := ld.table, &ld.table.state
 	switch {
 	case t.exists && (s.Live == nil || s.Live.Epoch != r.Definition.Epoch):
-		return &contract.BlockedError{Err: fmt.Errorf("it is not replaced, since it may have the only copy of some rows: %s. "+
+		return &replica.BlockedError{Err: fmt.Errorf("it is not replaced, since it may have the only copy of some rows: %s. "+
 			"Rename or drop the table, and a new one gets the rows that are left", r.Partial)}
 	case !t.exists || !s.HasLoaded:
 		t.warnOfMissing(fmt.Sprintf("table %s can't get all rows: %s", t.name, r.Partial))
@@ -58,7 +58,7 @@ func (t *storedTable) checkAdoptionFrom(ctx context.Context, d *tablestream.Defi
 			return err
 		}
 	}
-	return &contract.BlockedError{Err: errors.New("it is not replaced, since it may have rows that are older than its topic. " +
+	return &replica.BlockedError{Err: errors.New("it is not replaced, since it may have rows that are older than its topic. " +
 		"Rename or drop the table, and a new one gets the rows of the topic")}
 }
 

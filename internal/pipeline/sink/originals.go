@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/originals"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -26,11 +26,11 @@ import (
 
 // canKeepOriginals reports whether a table may get the column _originals. A copy, a prepared table and the full schema have
 // only the columns that their users expect.
-func (s *setup) canKeepOriginals(t *contract.Table) bool {
+func (s *setup) canKeepOriginals(t *replica.Table) bool {
 	return s.cfg.Copy == "" && !t.IsPrepared && !t.IsFull
 }
 
-func (s *setup) lossesOf(t *contract.Table) rowbuffer.Losses {
+func (s *setup) lossesOf(t *replica.Table) rowbuffer.Losses {
 	switch {
 	case s.canKeepOriginals(t):
 		return rowbuffer.AskForColumn
@@ -52,7 +52,7 @@ func (d *dispatcher) reopenForOriginals(t *topic) {
 
 // withOriginals returns a shape with the column _originals if the table needs that and may have it.
 func (t *storedTable) withOriginals(s *shapes.Shape) *shapes.Shape {
-	if !t.state.Originals.IsNeeded || !t.canKeepOriginals(&contract.Table{IsPrepared: t.state.IsPrepared, IsFull: s.IsFull}) {
+	if !t.state.Originals.IsNeeded || !t.canKeepOriginals(&replica.Table{IsPrepared: t.state.IsPrepared, IsFull: s.IsFull}) {
 		return s
 	}
 	return t.designer.WithOriginals(s)
@@ -115,7 +115,7 @@ func (t *storedTable) showLostValues() {
 		Severity: connectapi.SeverityInfo,
 		Message:  fmt.Sprintf("table %s can't hold some values of these columns, and keeps them in _originals: %.800s", t.name, names),
 	}
-	if loaded, _ := t.stored.Loaded(); loaded != nil && !t.canKeepOriginals(&contract.Table{IsPrepared: t.stored.IsPrepared, IsFull: loaded.IsFull}) {
+	if loaded, _ := t.stored.Loaded(); loaded != nil && !t.canKeepOriginals(&replica.Table{IsPrepared: t.stored.IsPrepared, IsFull: loaded.IsFull}) {
 		c.Code, c.Severity = streamformat.CodeReplacedAsAllowed, connectapi.SeverityWarning
 		c.Message = fmt.Sprintf("table %s can't hold some values of these columns, and has null or the nearest value in their "+
 			"place, as you have allowed: %.800s", t.name, names)
@@ -125,7 +125,7 @@ func (t *storedTable) showLostValues() {
 
 // addOriginalsTo gives a scanned row the texts in its column _originals. JSON that somebody else has written there makes the row
 // differ from its source.
-func addOriginalsTo(row *tablescan.Row, object []byte, columns []contract.Column) {
+func addOriginalsTo(row *tablescan.Row, object []byte, columns []replica.Column) {
 	texts, err := originals.Parse(object)
 	if err != nil {
 		row.AddOriginal(0, object)
@@ -143,14 +143,14 @@ var errHasNull = errors.New("the scan has found a null")
 
 // auditZeroDates has a table of an earlier release resynced if it may have got null for a zero date of MySQL. That release stored a
 // condition for every other replacement, and the worker resyncs the tables that those conditions name.
-func (t *replica) auditZeroDates(ctx context.Context, r *streamformat.Record) error {
+func (t *tableReplica) auditZeroDates(ctx context.Context, r *streamformat.Record) error {
 	s, enc := &t.table.state, t.table.encoder
 	if s.Originals.AreKept || !r.SendsOriginals || !s.IsCurrent() || s.HasLoad() || r.Kind == streamformat.LoadBegin {
 		return nil
 	}
 
-	dates := slices.DeleteFunc(slices.Clone(enc.Columns), func(c contract.Column) bool { return !mayBeZeroDate(c) })
-	if len(dates) > 0 && s.Mode != contract.History && t.target.Scanner != nil && t.table.canKeepOriginals(enc.Table) {
+	dates := slices.DeleteFunc(slices.Clone(enc.Columns), func(c replica.Column) bool { return !mayBeZeroDate(c) })
+	if len(dates) > 0 && s.Mode != replica.History && t.target.Scanner != nil && t.table.canKeepOriginals(enc.Table) {
 		err := t.table.inBackground(ctx, func(ctx context.Context) error {
 			return t.target.Scanner.Scan(ctx, enc.Table, dates, nil, stopAtNull)
 		})
@@ -158,7 +158,7 @@ func (t *replica) auditZeroDates(ctx context.Context, r *streamformat.Record) er
 		case errors.Is(err, errHasNull):
 			const why = "its null dates may stand for zero dates, which the target now keeps"
 			s.NeedResync("after an upgrade, " + why)
-			t.table.announce(contract.CodeCorrected, "table %s is resynced after an upgrade, since %s", t.table.name, why)
+			t.table.announce(replica.CodeCorrected, "table %s is resynced after an upgrade, since %s", t.table.name, why)
 		case errors.Is(err, tablescan.ErrAltered), errors.Is(err, tablescan.ErrMissing):
 			s.NeedLoad(err.Error())
 		case err != nil:
@@ -180,7 +180,7 @@ func stopAtNull(row *tablescan.Row) error {
 }
 
 // mayBeZeroDate reports whether a column has dates of MySQL. Only PostgreSQL's source gives the types of dates a scale.
-func mayBeZeroDate(c contract.Column) bool {
+func mayBeZeroDate(c replica.Column) bool {
 	_, hasScale := c.Type.Schema.Parameter("__debezium.source.column.scale")
 	return c.Source != "" && !c.IsKey && c.Type.Kind.HasDate() && !hasScale && slices.Contains(mysqlDates, c.Type.SourceType())
 }

@@ -3,8 +3,8 @@ package sink
 import (
 	"context"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // checkOwnColumns returns the error that pauses a table before a load, if that would lose the values in columns which a user has
@@ -14,7 +14,7 @@ func (t *storedTable) checkOwnColumns(ctx context.Context, d *tablestream.Defini
 
 	// A history keeps all its rows, and a copy is told to replace its table. After an interrupted step, an unknown column may
 	// well be one of the source.
-	if checker == nil || !t.exists || s.Live == nil || s.Mode == contract.History || t.catalog.isCopy() || s.IsHalfChanged {
+	if checker == nil || !t.exists || s.Live == nil || s.Mode == replica.History || t.catalog.isCopy() || s.IsHalfChanged {
 		return nil
 	}
 
@@ -33,8 +33,8 @@ func (t *storedTable) checkOwnColumns(ctx context.Context, d *tablestream.Defini
 	}
 
 	var lost []string
-	step := &contract.Step{From: from.Table, Table: to.Table}
-	err = t.asLongStep(func(ctx context.Context, step *contract.Step) (err error) {
+	step := &replica.Step{From: from.Table, Table: to.Table}
+	err = t.asLongStep(func(ctx context.Context, step *replica.Step) (err error) {
 		lost, err = checker.LostColumns(ctx, step)
 		return err
 	})(ctx, step)

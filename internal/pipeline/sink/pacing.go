@@ -5,8 +5,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/objstore/traffic"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/pace"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -31,7 +31,7 @@ type pacer struct {
 	writes      pace.Rate
 }
 
-func newPacer(cfg contract.Config, traits contract.Traits) (*pacer, error) {
+func newPacer(cfg replica.Config, traits replica.Traits) (*pacer, error) {
 	rules, err := streamspec.ParseFreshnessRules(cfg.FreshnessRules)
 	if err != nil {
 		return nil, connectapi.ConfigError(streamspec.FreshnessRulesKey, err)
@@ -48,7 +48,7 @@ func newPacer(cfg contract.Config, traits contract.Traits) (*pacer, error) {
 func isCharged(counter *traffic.Counter) bool { return counter.Usage() != traffic.Usage{} }
 
 // newTable returns the pace of a table, or nil if its commits neither cost anything nor have an interval that is long or its own.
-func (p *pacer) newTable(source contract.Name) *pace.Table {
+func (p *pacer) newTable(source replica.Name) *pace.Table {
 	fixed := streamspec.FreshnessOf(p.rules, source)
 	if fixed == 0 && p.traffic == nil && !p.holdsBack {
 		return nil
@@ -158,7 +158,7 @@ func (d *dispatcher) followSchedule() {
 
 func (d *dispatcher) renewSchedule(now time.Time) {
 	var tables []*pace.Table
-	partsOf := map[contract.Name][]*pace.Table{}
+	partsOf := map[replica.Name][]*pace.Table{}
 	for _, t := range d.topicsInOrder() {
 		if t.replica == nil || !d.pacer.decides(t.replica.writer.pace) {
 			continue

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/erasure"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -87,7 +87,7 @@ func (p pastTable) writeHashes(ctx context.Context, c erasure.ClearColumn) error
 }
 
 func (p pastTable) blankRowHashes(ctx context.Context, c erasure.ClearColumn) error {
-	if p.encoder.Table.ColumnWith(contract.RoleHash) == nil {
+	if p.encoder.Table.ColumnWith(replica.RoleHash) == nil {
 		return nil
 	}
 	return p.patch(ctx, func(ctx context.Context, table *erasure.Table) (*erasure.Patches, error) {
@@ -122,14 +122,14 @@ func (p pastTable) patch(ctx context.Context, read func(context.Context, *erasur
 	}
 
 	for err == nil {
-		var batch *contract.Batch
+		var batch *replica.Batch
 		if batch, err = patches.Next(patchBytes); batch == nil {
 			break
 		}
-		write := func(ctx context.Context, s *contract.Step) error {
-			return p.target.Write(ctx, s, []*contract.Batch{batch})
+		write := func(ctx context.Context, s *replica.Step) error {
+			return p.target.Write(ctx, s, []*replica.Batch{batch})
 		}
-		err = p.store(ctx, p.state, contract.Step{Table: p.encoder.Table}, p.asLongStep(write))
+		err = p.store(ctx, p.state, replica.Step{Table: p.encoder.Table}, p.asLongStep(write))
 	}
 	return err
 }
@@ -152,7 +152,7 @@ func (p pastTable) finishErasure(ctx context.Context) error {
 	if err := errors.Join(p.useShape(), p.purgeVersions(ctx)); err != nil {
 		return err
 	}
-	return p.store(ctx, p.state, contract.Step{Table: p.encoder.Table}, func(ctx context.Context, s *contract.Step) error {
+	return p.store(ctx, p.state, replica.Step{Table: p.encoder.Table}, func(ctx context.Context, s *replica.Step) error {
 		return p.target.Write(ctx, s, nil)
 	})
 }
@@ -165,7 +165,7 @@ func (t *storedTable) reshape(ctx context.Context, next tablestate.State, shape 
 	}
 
 	next.Live = shape
-	return t.define(ctx, next, old, t.asLongStep(func(ctx context.Context, s *contract.Step) error {
+	return t.define(ctx, next, old, t.asLongStep(func(ctx context.Context, s *replica.Step) error {
 		s.Erases = len(shape.Columns) < len(old.Columns)
 		return t.target.Alter(ctx, s)
 	}))
@@ -173,7 +173,7 @@ func (t *storedTable) reshape(ctx context.Context, next tablestate.State, shape 
 
 // inBackground runs a call of the target that stores no state, and may take long. The other tables go on meanwhile.
 func (t *storedTable) inBackground(ctx context.Context, call func(context.Context) error) error {
-	return t.asLongStep(func(ctx context.Context, _ *contract.Step) error { return call(ctx) })(ctx, nil)
+	return t.asLongStep(func(ctx context.Context, _ *replica.Step) error { return call(ctx) })(ctx, nil)
 }
 
 func (t *storedTable) scanForErasure(ctx context.Context, scan func(context.Context, *erasure.Table) error) error {
@@ -193,7 +193,7 @@ func (t *storedTable) noteClearVersions(losesValues bool) {
 
 // purgeClearVersions is called when a table has followed a record. Once the table itself has no clear values, it purges the
 // versions that have some. The table counts as resyncing until then, so no command reports success before.
-func (t *replica) purgeClearVersions(ctx context.Context, r *streamformat.Record) error {
+func (t *tableReplica) purgeClearVersions(ctx context.Context, r *streamformat.Record) error {
 	s := &t.table.state
 	if !s.HasClearVersions() {
 		return nil
@@ -221,7 +221,7 @@ func (t *storedTable) purgeVersions(ctx context.Context) error {
 	case err == nil:
 		t.state.Past = t.state.Past.WithClearVersions(false)
 	case ctx.Err() == nil && !errclass.Is(err, errclass.Away):
-		return &contract.BlockedError{Err: fmt.Errorf("the earlier versions of table %s have clear values that a rule now hides, "+
+		return &replica.BlockedError{Err: fmt.Errorf("the earlier versions of table %s have clear values that a rule now hides, "+
 			"and can't be removed: %w. To keep those versions, set targets.%s.past_values to keep in the pipeline file",
 			t.name, err, t.cfg.TargetName)}
 	}

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/erasure"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
@@ -26,7 +26,7 @@ import (
 
 // reviewPast is called before a table takes a record. It returns an error while the table has clear values that the record's
 // definition hides, and the user has not chosen to keep them.
-func (t *replica) reviewPast(ctx context.Context, r *streamformat.Record) error {
+func (t *tableReplica) reviewPast(ctx context.Context, r *streamformat.Record) error {
 	d, s := r.Definition, &t.table.state
 	if d == t.reviewed && r.Kind != streamformat.Drop || d.IsProvisional {
 		return nil
@@ -50,7 +50,7 @@ func (t *replica) reviewPast(ctx context.Context, r *streamformat.Record) error 
 		s.Past = s.Past.Settled(d.Hidden)
 	}
 
-	if t.target.Rewriter != nil && s.Mode == contract.Mirror {
+	if t.target.Rewriter != nil && s.Mode == replica.Mirror {
 		if names := s.Live.NamesDroppedIn(d); len(names) > 0 {
 			s.Past = s.Past.WithDropped(names)
 		}
@@ -60,7 +60,7 @@ func (t *replica) reviewPast(ctx context.Context, r *streamformat.Record) error 
 }
 
 // settlePast erases the clear values that a table and its archives have of the hidden columns of a record.
-func (t *replica) settlePast(ctx context.Context, r *streamformat.Record) error {
+func (t *tableReplica) settlePast(ctx context.Context, r *streamformat.Record) error {
 	d, s := r.Definition, &t.table.state
 	hidden := s.Past.Unsettled(d.Hidden)
 	if len(hidden) == 0 {
@@ -108,7 +108,7 @@ func (t *replica) settlePast(ctx context.Context, r *streamformat.Record) error 
 
 // checkWithheld returns an error if the adoption of a table would send a column that its former pipeline has hidden or held back.
 // A new pipeline does not know which columns the source has added or renamed, so only the file can allow such a column.
-func (t *replica) checkWithheld(former *tablestate.State, d *tablestream.Definition) error {
+func (t *tableReplica) checkWithheld(former *tablestate.State, d *tablestream.Definition) error {
 	if t.waiting.hiding == nil || former.Past == nil || former.Live == nil {
 		return nil
 	}
@@ -124,7 +124,7 @@ func (t *replica) checkWithheld(former *tablestate.State, d *tablestream.Definit
 	if len(names) == 0 {
 		return nil
 	}
-	return &contract.BlockedError{Err: fmt.Errorf("table %s is not adopted, since its former pipeline has not sent these columns in "+
+	return &replica.BlockedError{Err: fmt.Errorf("table %s is not adopted, since its former pipeline has not sent these columns in "+
 		"clear, and they may have hidden values: %.500s. Name them in allow, mask or exclude of the table's rule",
 		t.table.name, strings.Join(names, ", "))}
 }
@@ -149,14 +149,14 @@ func guessPast(s *tablestate.State, hidden []tablestream.HiddenColumn, hasFollow
 }
 
 // keepsOldRows reports whether the table has rows that no resync will replace after a record.
-func (t *replica) keepsOldRows(r *streamformat.Record) bool {
+func (t *tableReplica) keepsOldRows(r *streamformat.Record) bool {
 	s, d := &t.table.state, r.Definition
 	isDropped := r.Kind == streamformat.Drop && r.MovedTo == ""
 	isNotLoaded := d.IsOnlyCopy && s.Live != nil && s.Live.Epoch == d.Epoch
-	return s.Mode != contract.Mirror || isDropped || isNotLoaded || t.catalog.shared.HasFormerServers(t.table.name)
+	return s.Mode != replica.Mirror || isDropped || isNotLoaded || t.catalog.shared.HasFormerServers(t.table.name)
 }
 
-func (t *replica) findArchives(ctx context.Context) ([]*storedTable, error) {
+func (t *tableReplica) findArchives(ctx context.Context) ([]*storedTable, error) {
 	if t.catalog.shared != nil { // one server's part of a merged table is never archived
 		return nil, nil
 	}
@@ -176,7 +176,7 @@ type pastTable struct {
 }
 
 // settleRows erases the clear values in the rows of one table.
-func (t *replica) settleRows(ctx context.Context, p pastTable, hidden []tablestream.HiddenColumn) error {
+func (t *tableReplica) settleRows(ctx context.Context, p pastTable, hidden []tablestream.HiddenColumn) error {
 	if !p.exists || p.state.Live == nil {
 		return nil
 	}
@@ -254,7 +254,7 @@ func (p pastTable) checkMayErase(h tablestream.HiddenColumn, c erasure.ClearColu
 	return nil
 }
 
-func (t *replica) eraseIfChosen(ctx context.Context, p pastTable, h tablestream.HiddenColumn, c erasure.ClearColumn) error {
+func (t *tableReplica) eraseIfChosen(ctx context.Context, p pastTable, h tablestream.HiddenColumn, c erasure.ClearColumn) error {
 	if err := p.checkMayErase(h, c); err != nil {
 		return err
 	}
@@ -272,7 +272,7 @@ func (t *replica) eraseIfChosen(ctx context.Context, p pastTable, h tablestream.
 
 // settlePrepared empties the excluded columns of a prepared table. A target without that ability replaces whole rows in the
 // resync that follows.
-func (t *replica) settlePrepared(ctx context.Context, d *tablestream.Definition, hidden []tablestream.HiddenColumn) error {
+func (t *tableReplica) settlePrepared(ctx context.Context, d *tablestream.Definition, hidden []tablestream.HiddenColumn) error {
 	if !t.table.state.IsPrepared || t.target.Adopter == nil {
 		return nil
 	}
@@ -299,7 +299,7 @@ func (t *replica) settlePrepared(ctx context.Context, d *tablestream.Definition,
 	return nil
 }
 
-func (t *replica) emptyIfChosen(ctx context.Context, h tablestream.HiddenColumn, column string) error {
+func (t *tableReplica) emptyIfChosen(ctx context.Context, h tablestream.HiddenColumn, column string) error {
 	emptier, name, hasValues := t.target.ColumnEmptier, t.table.name, false
 	err := t.table.inBackground(ctx, func(ctx context.Context) (err error) {
 		hasValues, err = emptier.HasValues(ctx, name, column)
@@ -322,13 +322,13 @@ func (t *replica) emptyIfChosen(ctx context.Context, h tablestream.HiddenColumn,
 }
 
 func (t *storedTable) askForChoice(column string) error {
-	return &contract.BlockedError{Err: fmt.Errorf("table %s keeps clear values of its column %s, which a rule now hides. Set "+
+	return &replica.BlockedError{Err: fmt.Errorf("table %s keeps clear values of its column %s, which a rule now hides. Set "+
 		"targets.%s.past_values in the pipeline file: erase masks that column in the rows, and keep leaves them as they are",
 		t.name, column, t.cfg.TargetName)}
 }
 
 func (t *storedTable) cannotErase(column, why string) error {
-	return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: fmt.Errorf("table %s keeps clear values of its "+
+	return errclass.Reclassify(errclass.Blocked, &replica.BlockedError{Err: fmt.Errorf("table %s keeps clear values of its "+
 		"column %s, which a rule now hides. They can't be erased, since %s. Remove them yourself or leave them, and then "+
 		"set targets.%s.past_values to keep in the pipeline file", t.name, column, why, t.cfg.TargetName)})
 }

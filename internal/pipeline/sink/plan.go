@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/erasure"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -35,7 +35,7 @@ func (pl *planner) plan(ctx context.Context, r *plans.PlanRequest) (map[string]p
 		return nil, errors.New("the request has no tables to plan")
 	}
 
-	var names []contract.Name
+	var names []replica.Name
 	for _, stream := range r.Streams {
 		if stream.Definition != nil && !pl.catalog.ignores(stream.Definition.Name) {
 			names = append(names, stream.Definition.Name)
@@ -163,7 +163,7 @@ func (pl *planner) planPrepared(ctx context.Context, t *storedTable, p *plans.Pl
 	emptied, err := checker.CheckPrepared(ctx, encoder.Table)
 	if errclass.Is(err, errclass.Rejected) {
 		text, remedy := describeMisfit(err)
-		return &contract.BlockedError{Err: fmt.Errorf("%s: %w. %s", text, err, remedy)}
+		return &replica.BlockedError{Err: fmt.Errorf("%s: %w. %s", text, err, remedy)}
 	}
 	if len(emptied) > 0 {
 		p.Cause = fmt.Sprintf("the columns that the pipeline does not write (%.500s) become null, and %s", strings.Join(emptied, ", "), p.Cause)
@@ -175,7 +175,7 @@ func (pl *planner) planPrepared(ctx context.Context, t *storedTable, p *plans.Pl
 // archives.
 func (pl *planner) planPast(ctx context.Context, t *storedTable, p *plans.PlannedReplica, d *tablestream.Definition) error {
 	s := &t.state
-	if s.Mode == contract.Mirror || s.Live == nil || t.cfg.PastValues == streamspec.KeepPastValues {
+	if s.Mode == replica.Mirror || s.Live == nil || t.cfg.PastValues == streamspec.KeepPastValues {
 		return nil
 	}
 
@@ -265,7 +265,7 @@ func (pl *planner) planChange(t *storedTable, p *plans.PlannedReplica, stream pl
 		p.Action, p.Cause = plans.ActionAlter, planned.InPlace
 	case pl.rebuildsShared(live, e.Next):
 		p.Action, p.Cause = plans.ActionResync, "the merged table is rebuilt"
-	case len((&contract.Step{From: live.Table(), Table: e.Next.Table()}).Alterations()) > 0:
+	case len((&replica.Step{From: live.Table(), Table: e.Next.Table()}).Alterations()) > 0:
 		p.Action, p.Cause = plans.ActionAlter, "the table gets other columns"
 	case hasOtherLayout:
 		p.Action, p.Cause = plans.ActionAlter, "the table gets another layout, for which the target rewrites its own rows"
@@ -275,13 +275,13 @@ func (pl *planner) planChange(t *storedTable, p *plans.PlannedReplica, stream pl
 	return nil
 }
 
-// rebuildsShared reports whether a table of several servers needs a rebuild, as it does for any other type in a [contract.Rebuilder].
+// rebuildsShared reports whether a table of several servers needs a rebuild, as it does for any other type in a [replica.Rebuilder].
 func (pl *planner) rebuildsShared(from, to *shapes.Shape) bool {
-	step := &contract.Step{From: from.Table(), Table: to.Table()}
+	step := &replica.Step{From: from.Table(), Table: to.Table()}
 	return pl.shared != nil && pl.shared.Unwrap().Rebuilder != nil && slices.ContainsFunc(step.Alterations(), step.Retypes)
 }
 
-// checkDefinition has a [contract.Rebuilder] check the table that a plan would create or change.
+// checkDefinition has a [replica.Rebuilder] check the table that a plan would create or change.
 func (pl *planner) checkDefinition(ctx context.Context, p *plans.PlannedReplica, stream plans.PlannedStream) {
 	rebuilder := pl.wholeTables().Rebuilder
 	if rebuilder == nil || p.Action == plans.ActionKeep || p.Action == plans.ActionPause {
@@ -300,7 +300,7 @@ func (pl *planner) checkDefinition(ctx context.Context, p *plans.PlannedReplica,
 }
 
 // plannedTable returns the table that a load of a stream would fill.
-func (pl *planner) plannedTable(ctx context.Context, stream plans.PlannedStream) (*contract.Table, error) {
+func (pl *planner) plannedTable(ctx context.Context, stream plans.PlannedStream) (*replica.Table, error) {
 	d, err := pl.designer.Customize(stream.Definition)
 	if err != nil {
 		return nil, err
@@ -325,7 +325,7 @@ func (pl *planner) describeColumns(s *shapes.Shape, source table.Domain) (column
 	for _, stored := range s.Columns {
 		described := plans.ReplicaColumn{Name: stored.Name, Type: stored.Native, Role: string(stored.Role)}
 		for _, former := range append(slices.Clone(stored.FormerNames), stored.Source) {
-			if former = pl.designer.ColumnName(former); former != stored.Name && pl.cfg.Mode == contract.History {
+			if former = pl.designer.ColumnName(former); former != stored.Name && pl.cfg.Mode == replica.History {
 				described.FormerNames = append(described.FormerNames, former)
 			}
 		}
@@ -401,7 +401,7 @@ func (pl *planner) checkIsNotIn(ctx context.Context, t *storedTable, sources []s
 	if at > 0 {
 		where = "the primary of the replica that the copy reads"
 	}
-	return &contract.BlockedError{Err: fmt.Errorf("table %s is in %s, and --replace would overwrite it. "+
+	return &replica.BlockedError{Err: fmt.Errorf("table %s is in %s, and --replace would overwrite it. "+
 		"Choose another target", t.name, where)}
 }
 
@@ -412,12 +412,12 @@ func (pl *planner) planAttachment(
 	// The source of the way back is still the target of the first pipeline. The cutover will drop the columns which that
 	// pipeline has added, so the plan leaves them out.
 	d := *stream.Definition
-	if len(d.Key) == 1 && d.Columns[d.Key[0]].Name == "_"+string(contract.RoleID) {
+	if len(d.Key) == 1 && d.Columns[d.Key[0]].Name == "_"+string(replica.RoleID) {
 		d.Key = nil
 	}
 	if len(d.Key) == 0 {
 		d.Columns = slices.DeleteFunc(slices.Clone(d.Columns), func(c tablestream.Column) bool {
-			return c.Name == "_"+string(contract.RoleID) || c.Name == "_"+string(contract.RoleHash)
+			return c.Name == "_"+string(replica.RoleID) || c.Name == "_"+string(replica.RoleHash)
 		})
 	}
 
@@ -481,11 +481,11 @@ func (pl *planner) planStructure(ctx context.Context, p *plans.PlannedReplica, s
 }
 
 // planLayout adds the layout of a table with some shape to its plan. It reports whether that is another than the state has.
-func (pl *planner) planLayout(p *plans.PlannedReplica, s tablestate.State, source contract.Name, next *shapes.Shape) (isEdited bool) {
+func (pl *planner) planLayout(p *plans.PlannedReplica, s tablestate.State, source replica.Name, next *shapes.Shape) (isEdited bool) {
 	before := s.Layout
 	s.ChooseLayout(pl.designer, source)
 
-	var l contract.Layout
+	var l replica.Layout
 	l, p.LayoutProblems = pl.designer.ResolveLayout(s.Layout, next)
 	for _, f := range l.PartitionBy {
 		p.PartitionBy = append(p.PartitionBy, f.String())

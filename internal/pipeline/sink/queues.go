@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
@@ -423,7 +423,7 @@ func (qs *queueSet) prefetch(ctx context.Context, topics map[string]*topic) {
 		return
 	}
 
-	var sources []contract.Name
+	var sources []replica.Name
 	for _, q := range qs.byTopic {
 		if isClosed(q) {
 			sources = append(sources, q.definition.Name)

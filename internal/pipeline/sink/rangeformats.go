@@ -7,18 +7,18 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/columns"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/load"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // makeOffer notes which formats the writer of the present commit takes.
-func (s *rangeSession) makeOffer(ctx context.Context, l *contract.Load) error {
+func (s *rangeSession) makeOffer(ctx context.Context, l *replica.Load) error {
 	s.offer = load.Offer{Exact: true, PrefersKeyOrder: s.traits.PrefersKeyOrder}
-	_, s.offer.Columns = s.ranges.(contract.ColumnWriter)
+	_, s.offer.Columns = s.ranges.(replica.ColumnWriter)
 
-	w, isNative := s.ranges.(contract.NativeWriter)
+	w, isNative := s.ranges.(replica.NativeWriter)
 	if !isNative {
 		return nil
 	}
@@ -32,7 +32,7 @@ func (s *rangeSession) makeOffer(ctx context.Context, l *contract.Load) error {
 		s.offer.Obstacle = err.Error()
 		return nil
 	}
-	s.offer.Native, s.offer.NeedsNoHashes = format, l.Table.ColumnWith(contract.RoleHash) == nil
+	s.offer.Native, s.offer.NeedsNoHashes = format, l.Table.ColumnWith(replica.RoleHash) == nil
 	return err
 }
 
@@ -47,7 +47,7 @@ func (s *rangeSession) addColumns(ctx context.Context, number int64, message []b
 		return err
 	}
 
-	if w, takesColumns := s.ranges.(contract.ColumnWriter); takesColumns && l.Fit(&s.fitted, b) {
+	if w, takesColumns := s.ranges.(replica.ColumnWriter); takesColumns && l.Fit(&s.fitted, b) {
 		s.fitted.Vectors = append(s.fitted.Vectors, s.ownVectors(b.Rows)...)
 		if err := s.checkIDs(number); err != nil {
 			return err
@@ -67,7 +67,7 @@ func (s *rangeSession) addColumns(ctx context.Context, number int64, message []b
 }
 
 func (s *rangeSession) addNative(ctx context.Context, number int64, rows load.Rows) error {
-	w, isNative := s.ranges.(contract.NativeWriter)
+	w, isNative := s.ranges.(replica.NativeWriter)
 	if !isNative || s.offer.Native.Name == "" || !s.offer.NeedsNoHashes {
 		return errors.New("the table takes no native rows now")
 	}
@@ -92,17 +92,17 @@ func (s *rangeSession) ownVectors(rows int) []columns.Vector {
 	}
 
 	op := []byte{byte(streamformat.Read)}
-	constants := map[contract.Role]int64{
-		contract.RoleTime:       s.began.Millis,
-		contract.RoleDeleted:    0,
-		contract.RoleGeneration: state.Generation,
+	constants := map[replica.Role]int64{
+		replica.RoleTime:       s.began.Millis,
+		replica.RoleDeleted:    0,
+		replica.RoleGeneration: state.Generation,
 	}
 	if stamp := state.RangeStamp(); stamp != 0 {
-		constants[contract.RoleSyncedAt] = int64(stamp)
+		constants[replica.RoleSyncedAt] = int64(stamp)
 	}
 	for i, c := range l.Columns[l.SourceCount():] {
 		v := &s.own.Vectors[i]
-		if c.Role == contract.RoleHash {
+		if c.Role == replica.RoleHash {
 			l.AppendHashes(v, &s.vectors.Batch)
 			continue
 		}
@@ -112,10 +112,10 @@ func (s *rangeSession) ownVectors(rows int) []columns.Vector {
 			switch {
 			case isConstant:
 				v.AppendNumber(constant)
-			case c.Role == contract.RoleID:
+			case c.Role == replica.RoleID:
 				state.LastID++
 				v.AppendNumber(state.LastID)
-			case c.Role == contract.RoleOp:
+			case c.Role == replica.RoleOp:
 				v.AppendBytes(op)
 			default:
 				v.AppendNull()
@@ -129,7 +129,7 @@ func (s *rangeSession) ownVectors(rows int) []columns.Vector {
 func (s *rangeSession) checkIDs(number int64) error {
 	t := s.table
 	if isKeyed := len(t.encoder.Shape.SourceKey) > 0; isKeyed && number > 0 && t.state.LastID > s.firstID(number+1) {
-		return fmt.Errorf("%w: a range has more than %d rows", contract.ErrNeedsLoad, tablestate.IDsPerRange)
+		return fmt.Errorf("%w: a range has more than %d rows", replica.ErrNeedsLoad, tablestate.IDsPerRange)
 	}
 	return nil
 }

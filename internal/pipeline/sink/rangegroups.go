@@ -6,8 +6,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/load"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
@@ -19,7 +19,7 @@ func (s *rangeSession) WriteGroup(ctx context.Context, ranges []load.WholeRange)
 		return results, nil
 	}
 
-	names := make([]contract.Name, len(ranges))
+	names := make([]replica.Name, len(ranges))
 	for i, r := range ranges {
 		names[i] = r.Table.Name
 	}
@@ -31,7 +31,7 @@ func (s *rangeSession) WriteGroup(ctx context.Context, ranges []load.WholeRange)
 		return results, nil
 	}
 
-	var group []*contract.Call
+	var group []*replica.Call
 	collected := make([]rangeCollector, len(ranges))
 	for i, r := range ranges {
 		if err := s.collect(ctx, r, &collected[i]); err == nil && collected[i].receipt.LacksOriginals {
@@ -42,7 +42,7 @@ func (s *rangeSession) WriteGroup(ctx context.Context, ranges []load.WholeRange)
 			results[i].IsBehind = failure.Kind == load.TargetBehind
 		}
 	}
-	for calls := range slices.Chunk(group, contract.MaxGroupTables) {
+	for calls := range slices.Chunk(group, replica.MaxGroupTables) {
 		if err := s.calls.runGroup(ctx, calls); err != nil {
 			return nil, err
 		}
@@ -58,8 +58,8 @@ func (s *rangeSession) WriteGroup(ctx context.Context, ranges []load.WholeRange)
 
 func (s *rangeSession) collect(ctx context.Context, r load.WholeRange, into *rangeCollector) error {
 	defer s.Discard()
-	err := s.open(ctx, r.Table, func(_ context.Context, l *contract.Load) (contract.RangeWriter, error) {
-		into.Call = contract.Call{Kind: contract.CallRange, Step: &contract.Step{Table: l.Table}, Load: l, Range: r.Number}
+	err := s.open(ctx, r.Table, func(_ context.Context, l *replica.Load) (replica.RangeWriter, error) {
+		into.Call = replica.Call{Kind: replica.CallRange, Step: &replica.Step{Table: l.Table}, Load: l, Range: r.Number}
 		return into, nil
 	})
 
@@ -75,13 +75,13 @@ func (s *rangeSession) collect(ctx context.Context, r load.WholeRange, into *ran
 	return err
 }
 
-// rangeCollector is a [contract.RangeWriter] that keeps the rows of one range in a call.
+// rangeCollector is a [replica.RangeWriter] that keeps the rows of one range in a call.
 type rangeCollector struct {
-	contract.Call
+	replica.Call
 	receipt streamformat.Receipt
 }
 
-func (c *rangeCollector) Add(_ context.Context, _ int64, b *contract.Batch) error {
+func (c *rangeCollector) Add(_ context.Context, _ int64, b *replica.Batch) error {
 	kept := *b
 	kept.Rows = make([][]byte, len(b.Rows))
 	for i, row := range b.Rows {

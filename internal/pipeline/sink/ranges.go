@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/load"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
@@ -63,9 +63,9 @@ func (ld *loader) beginRanges(ctx context.Context, offset int64, r *streamformat
 	ld.table.state, ld.writer.isDirty = next, true
 	if len(r.Definition.Key) == 0 {
 		ld.table.state.EditLoad(func(l *tablestate.RangeLoad) {
-			l.KeepsEarly, l.EarlyID = next.HasLoaded || next.Mode == contract.History, next.LastID
+			l.KeepsEarly, l.EarlyID = next.HasLoaded || next.Mode == replica.History, next.LastID
 		})
-		if next.Mode == contract.History {
+		if next.Mode == replica.History {
 			ld.table.state.LastID += tablestate.EarlyIDs
 		}
 	}
@@ -73,7 +73,7 @@ func (ld *loader) beginRanges(ctx context.Context, offset int64, r *streamformat
 		return err
 	}
 	ld.table.state.EditLoad(func(l *tablestate.RangeLoad) {
-		l.FirstID, l.MayOverlap = ld.table.state.LastID, next.Mode == contract.SoftDelete
+		l.FirstID, l.MayOverlap = ld.table.state.LastID, next.Mode == replica.SoftDelete
 	})
 	return ld.writer.flush(ctx)
 }
@@ -138,7 +138,7 @@ func (ld *loader) takeRanges(ctx context.Context, mark *streamformat.RangeMark) 
 	s.EditLoad(func(l *tablestate.RangeLoad) {
 		l.Done, l.LastID = l.Done.With(mark.Ranges), max(l.LastID, receipt.LastID)
 	})
-	ld.task.Meter.Add(ld.table.name.String(), contract.RowsMetric, receipt.Rows)
+	ld.task.Meter.Add(ld.table.name.String(), replica.RowsMetric, receipt.Rows)
 	for _, c := range receipt.Replaced {
 		ld.task.Status.Add(c)
 	}
@@ -160,14 +160,14 @@ func (w *tableWriter) openReceipts() error {
 func (w *tableWriter) commitReceipts(ctx context.Context) error {
 	committer := w.target.RangeCommitter
 	if committer == nil {
-		return fmt.Errorf("%w: a writer has returned a receipt that this plugin can't commit", contract.ErrNeedsLoad)
+		return fmt.Errorf("%w: a writer has returned a receipt that this plugin can't commit", replica.ErrNeedsLoad)
 	}
 
 	b := w.buffer
-	commit := func(ctx context.Context, s *contract.Step) error {
+	commit := func(ctx context.Context, s *replica.Step) error {
 		return committer.CommitRanges(ctx, s, b.Receipts, b.MayOverlap)
 	}
-	return w.table.store(ctx, w.table.state, contract.Step{Table: b.Encoder.Table}, w.table.asWrite(true, commit))
+	return w.table.store(ctx, w.table.state, replica.Step{Table: b.Encoder.Table}, w.table.asWrite(true, commit))
 }
 
 // beginReplay ends a round of ranges. If changes have come meanwhile, it returns errRewound, so that they are read again.
@@ -218,7 +218,7 @@ func (ld *loader) finishRanges(ctx context.Context, isLast bool) error {
 	l := ld.table.state.Load
 	indexer := ld.target.Indexer
 	replacesPart := ld.catalog.shared != nil && ld.table.state.Staged != nil
-	sweeps := isLast && (ld.table.state.Mode == contract.SoftDelete && l.MayOverlap || replacesPart || ld.table.lacksStamps())
+	sweeps := isLast && (ld.table.state.Mode == replica.SoftDelete && l.MayOverlap || replacesPart || ld.table.lacksStamps())
 
 	// The receipts of a small first load are not flushed here. They are committed with the barrier that follows, which saves a
 	// commit for each table.
@@ -236,12 +236,12 @@ func (ld *loader) finishRanges(ctx context.Context, isLast bool) error {
 	if err != nil {
 		return err
 	}
-	step := contract.Step{Table: loaded.Table}
+	step := replica.Step{Table: loaded.Table}
 
 	if indexer != nil {
-		end := ld.table.asLongStep(func(ctx context.Context, s *contract.Step) error { return indexer.EndRanges(ctx, s, isLast) })
+		end := ld.table.asLongStep(func(ctx context.Context, s *replica.Step) error { return indexer.EndRanges(ctx, s, isLast) })
 		if isLast {
-			end = ld.calls.grouped(&contract.Call{Kind: contract.CallEndRanges}, end)
+			end = ld.calls.grouped(&replica.Call{Kind: replica.CallEndRanges}, end)
 		}
 		err = ld.table.store(ctx, ld.table.state, step, end)
 	}

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/columns"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/load/columnmessage"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -31,8 +31,8 @@ type rangeSession struct {
 	// These are for the present commit.
 	table   *storedTable // a copy of the sink's state, used only to encode rows; nil if no commit is open
 	buffer  *rowbuffer.Buffer
-	ranges  contract.RangeWriter
-	op      contract.Op
+	ranges  replica.RangeWriter
+	op      replica.Op
 	number  int64 // of the range whose rows are coming, or noRange
 	receipt streamformat.Receipt
 	began   streamformat.Record // has the time for the rows of a history
@@ -52,13 +52,13 @@ func (s *rangeSession) Open(ctx context.Context, d load.Destination) error {
 		return errors.New("its plugin can't load tables in ranges. Apply the pipeline again")
 	}
 
-	s.catalog.prefetch(ctx, []contract.Name{d.Name})
+	s.catalog.prefetch(ctx, []replica.Name{d.Name})
 	defer s.catalog.forgetPrefetched()
 	return s.open(ctx, d, loader.OpenRanges)
 }
 
-// openRanges is like [contract.Loader.OpenRanges].
-type openRanges func(context.Context, *contract.Load) (contract.RangeWriter, error)
+// openRanges is like [replica.Loader.OpenRanges].
+type openRanges func(context.Context, *replica.Load) (replica.RangeWriter, error)
 
 func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter openRanges) error {
 	t, err := s.findLoad(ctx, d)
@@ -70,9 +70,9 @@ func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter 
 		return err
 	}
 
-	l, round := &contract.Load{Table: t.encoder.Table, Generation: d.Generation}, t.state.Load.Round
+	l, round := &replica.Load{Table: t.encoder.Table, Generation: d.Generation}, t.state.Load.Round
 	l.MayOverlap, l.MayLeaveOut = t.state.Load.MayOverlap && len(loaded.SourceKey) > 0, t.mayLeaveOut()
-	l.IsCurrent = func(stored contract.State) bool {
+	l.IsCurrent = func(stored replica.State) bool {
 		now, err := tablestate.Decode(stored.Data)
 		return err == nil && now.Generation == d.Generation && now.TakesRanges() && now.Load.Round == round
 	}
@@ -85,9 +85,9 @@ func (s *rangeSession) open(ctx context.Context, d load.Destination, openWriter 
 	t.state.Originals.Members = nil
 	s.buffer.Reuse(s.memory.spareData)
 	s.buffer.Stamp = t.state.RangeStamp().Text()
-	s.table, s.number, s.receipt, s.op = t, noRange, streamformat.Receipt{Attempt: t.state.Load.Attempt}, contract.Append
+	s.table, s.number, s.receipt, s.op = t, noRange, streamformat.Receipt{Attempt: t.state.Load.Attempt}, replica.Append
 	if l.MayOverlap {
-		s.op = contract.Upsert
+		s.op = replica.Upsert
 	}
 	return t.failureOf(s.makeOffer(ctx, l))
 }
@@ -129,7 +129,7 @@ func (s *rangeSession) findLoad(ctx context.Context, d load.Destination) (*store
 // must not be written again. A restarted source does not know which of its ranges are published. The stored state does, but
 // only once the sink has read the source's StepResume, so writers wait for that.
 func (t *storedTable) overwritesByNumber() bool {
-	return t.state.Mode == contract.History && !t.traits.HasAtomicWrites
+	return t.state.Mode == replica.History && !t.traits.HasAtomicWrites
 }
 
 var errNotOpen = errors.New("the session has no load")
@@ -168,7 +168,7 @@ func (s *rangeSession) addRows(ctx context.Context, number int64, rows load.Rows
 	}
 
 	s.rows = b.AppendLoaded(s.rows[:0])
-	batch := &contract.Batch{Op: s.op, Columns: t.encoder.Columns, Schema: t.encoder.Schema, Rows: s.rows}
+	batch := &replica.Batch{Op: s.op, Columns: t.encoder.Columns, Schema: t.encoder.Schema, Rows: s.rows}
 	return s.addBatch(ctx, number, batch)
 }
 
@@ -194,7 +194,7 @@ func (s *rangeSession) EndRange(ctx context.Context, end load.RangeEnd) (wantsMo
 		return false, nil
 	}
 
-	if t.encoder.ColumnWith(contract.RoleID) != nil {
+	if t.encoder.ColumnWith(replica.RoleID) != nil {
 		if end.IsRepeated {
 			t.state.LastID += tablestate.IDsPerRange
 		}

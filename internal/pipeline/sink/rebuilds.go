@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
-// A mirror that can't follow a definition usually skips its changes until it is loaded. In a [contract.Rebuilder], such as a
+// A mirror that can't follow a definition usually skips its changes until it is loaded. In a [replica.Rebuilder], such as a
 // search index, everyday edits cause that, and readers would see old rows for as long as the load takes. So there the old table
 // is *fed*: it needs a load as always, but takes the changes meanwhile. They pass a [shapes.Projection] if their rows have
 // other fields than the old table. The load and its replay do not depend on the feed, so whatever the old table refuses only
@@ -41,7 +41,7 @@ type feed struct {
 // canBeFed reports whether a table that now takes all changes could go on doing so while it waits for a load.
 func (t *storedTable) canBeFed() bool {
 	s := &t.state
-	isLoadedMirror := s.Mode == contract.Mirror && s.HasLoaded && !s.IsOnlyCopy
+	isLoadedMirror := s.Mode == replica.Mirror && s.HasLoaded && !s.IsOnlyCopy
 	return t.target.Rebuilder != nil && t.transactions == nil && isLoadedMirror && s.IsCurrent()
 }
 
@@ -214,14 +214,14 @@ func (w *tableWriter) writeOldBuffer(ctx context.Context) error {
 	t := w.table
 	batches, err := w.oldBuffer.Batches()
 	if err == nil {
-		write := func(ctx context.Context, s *contract.Step) error {
+		write := func(ctx context.Context, s *replica.Step) error {
 			s.IsLoading = false
 			return t.target.Write(ctx, s, batches)
 		}
-		err = t.store(ctx, t.stored, contract.Step{Table: w.oldBuffer.Encoder.Table, MayLeaveOut: t.mayLeaveOut()}, t.asWrite(true, write))
+		err = t.store(ctx, t.stored, replica.Step{Table: w.oldBuffer.Encoder.Table, MayLeaveOut: t.mayLeaveOut()}, t.asWrite(true, write))
 	}
 
-	_, isRefusal := errors.AsType[*contract.RefusalError](err)
+	_, isRefusal := errors.AsType[*replica.RefusalError](err)
 	switch {
 	case isRefusal, err == nil && len(t.state.LeftOut.Live) > 0:
 		// The old table's list of left-out rows is not updated here, and may be wrong now. So that table can no longer do

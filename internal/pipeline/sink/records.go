@@ -4,15 +4,15 @@ import (
 	"context"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // take takes a record of the table's topic.
-func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *streamformat.Record) error {
+func (t *tableReplica) take(ctx context.Context, origin connectapi.Origin, r *streamformat.Record) error {
 	if err := t.schema.customizeRecord(r); err != nil {
 		return err
 	}
@@ -77,14 +77,14 @@ func (t *replica) take(ctx context.Context, origin connectapi.Origin, r *streamf
 	return t.writer.indexHashes(ctx)
 }
 
-func (t *replica) progress() follow.State {
+func (t *tableReplica) progress() follow.State {
 	p := t.table.state.Progress()
 	p.Target = t.cfg.TargetName
 	return p
 }
 
 // jump moves the table to a record although it lacks records before that one (I3). The table then needs a load.
-func (t *replica) jump(origin connectapi.Origin, r *streamformat.Record) {
+func (t *tableReplica) jump(origin connectapi.Origin, r *streamformat.Record) {
 	s := &t.table.state
 	cause := t.waiting.causeOfJump(origin, s.Offset)
 
@@ -93,7 +93,7 @@ func (t *replica) jump(origin connectapi.Origin, r *streamformat.Record) {
 
 	if s.Offset == tablestate.UnknownOffset {
 		s.NeedResync(cause)
-		if origin.Offset > 0 && r.Definition.FormerTopic != "" && s.Mode != contract.Mirror && t.waiting.skips[origin.Topic].Before > 0 {
+		if origin.Offset > 0 && r.Definition.FormerTopic != "" && s.Mode != replica.Mirror && t.waiting.skips[origin.Topic].Before > 0 {
 			// A user has skipped records of a renamed table. The table under the former name lacks those changes, and this new
 			// one only begins with its load, so the gap is reported without a row that marks it.
 			t.table.warnOf(tablestate.Gap{Cause: cause}, false)
@@ -106,7 +106,7 @@ func (t *replica) jump(origin connectapi.Origin, r *streamformat.Record) {
 
 // apply carries out the actions of the state machine for the table's next record. A state that is stored meanwhile still has
 // the offset of this record. So the record comes again after a crash, and the state must make its step a repeat without effect.
-func (t *replica) apply(ctx context.Context, offset int64, r *streamformat.Record) error {
+func (t *tableReplica) apply(ctx context.Context, offset int64, r *streamformat.Record) error {
 	t.table.state.PassRun(r)
 	t.table.keepName(r)
 	next, actions := t.progress().Next(offset, r)
@@ -154,7 +154,7 @@ func (t *replica) apply(ctx context.Context, offset int64, r *streamformat.Recor
 	return nil
 }
 
-func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int64, r *streamformat.Record) error {
+func (t *tableReplica) carryOut(ctx context.Context, action follow.Action, offset int64, r *streamformat.Record) error {
 	switch s := &t.table.state; action.Kind {
 	case follow.NoteGap:
 		s.Position = action.Position
@@ -213,7 +213,7 @@ func (t *replica) carryOut(ctx context.Context, action follow.Action, offset int
 	return nil
 }
 
-func (t *replica) takeDescription(ctx context.Context, r *streamformat.Record) error {
+func (t *tableReplica) takeDescription(ctx context.Context, r *streamformat.Record) error {
 	if err := t.schema.follow(ctx, r); err != nil || r.Definition.IsProvisional {
 		return err
 	}
@@ -227,7 +227,7 @@ func (t *replica) takeDescription(ctx context.Context, r *streamformat.Record) e
 	return t.fullSchema.takeStructure(ctx, r)
 }
 
-func (t *replica) drop(ctx context.Context, r *streamformat.Record, cause string) error {
+func (t *tableReplica) drop(ctx context.Context, r *streamformat.Record, cause string) error {
 	if err := t.writer.abandonRanges(cause); err != nil {
 		return err
 	}
@@ -248,11 +248,11 @@ func (t *replica) drop(ctx context.Context, r *streamformat.Record, cause string
 }
 
 // takeChanges carries out the action Apply.
-func (t *replica) takeChanges(ctx context.Context, r *streamformat.Record, action follow.Action) error {
+func (t *tableReplica) takeChanges(ctx context.Context, r *streamformat.Record, action follow.Action) error {
 	add := (*rowbuffer.Builder).AddChanges
-	mayNameLoadedRow := t.table.state.Mode != contract.History && t.writer.buffer.HasLoadedRows()
+	mayNameLoadedRow := t.table.state.Mode != replica.History && t.writer.buffer.HasLoadedRows()
 	canSpool := t.target.Spooler != nil
-	if canSpool && r.HasNewRows && t.cfg.Mode == contract.Mirror && t.writer.hidden == nil {
+	if canSpool && r.HasNewRows && t.cfg.Mode == replica.Mirror && t.writer.hidden == nil {
 		add, mayNameLoadedRow = (*rowbuffer.Builder).AddNewRows, false
 	}
 
@@ -295,7 +295,7 @@ func (t *replica) takeChanges(ctx context.Context, r *streamformat.Record, actio
 	return nil
 }
 
-func (t *replica) truncate(ctx context.Context, r *streamformat.Record) error {
+func (t *tableReplica) truncate(ctx context.Context, r *streamformat.Record) error {
 	if err := t.schema.follow(ctx, r); err != nil {
 		return err
 	}
@@ -313,7 +313,7 @@ func (t *replica) truncate(ctx context.Context, r *streamformat.Record) error {
 	case !next.IsFollowing():
 		next.Feed.IsIntact = false
 		t.table.state = next
-	case next.Mode == contract.History:
+	case next.Mode == replica.History:
 		t.table.state = next
 		return t.writer.fill(r, func(b *rowbuffer.Builder, r *streamformat.Record) error { return b.AddTruncation(r, "") })
 	default:

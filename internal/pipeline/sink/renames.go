@@ -10,8 +10,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -177,7 +177,7 @@ func (sc *schemaChanger) takeOver(ctx context.Context, origin connectapi.Origin,
 // before the last rename.
 func (sc *schemaChanger) hasEarlierName(ctx context.Context, origin connectapi.Origin, r *streamformat.Record) (bool, error) {
 	d := r.Definition
-	if sc.cfg.Mode == contract.Mirror || sc.catalog.ignores(d.FormerName) {
+	if sc.cfg.Mode == replica.Mirror || sc.catalog.ignores(d.FormerName) {
 		return false, nil
 	}
 
@@ -265,7 +265,7 @@ func (sc *schemaChanger) renameFormer(
 	s.PassOnLayout(sc.designer, r.Definition)
 
 	former.topic = sc.table.topic
-	if err := former.rename(ctx, sc.table.name, s); errors.Is(err, errors.ErrUnsupported) && s.Mode == contract.Mirror {
+	if err := former.rename(ctx, sc.table.name, s); errors.Is(err, errors.ErrUnsupported) && s.Mode == replica.Mirror {
 		sc.table.inheritNames(&s)
 		return nil
 	} else if err != nil {
@@ -281,7 +281,7 @@ func (sc *schemaChanger) renameFormer(
 // skippedRename is the record of a rename that its table does not take, and that is not in the table's state yet.
 type skippedRename struct {
 	origin  connectapi.Origin
-	name    contract.Name
+	name    replica.Name
 	movedTo string
 	hold    *table.Hold
 	retryAt time.Time

@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
@@ -22,7 +22,7 @@ import (
 // The changes of a load or a comparison are not checked, since the table may already have their rows.
 
 var errRepeatedKey = fmt.Errorf("%w: the source has inserted a row with the key of another, and only a rule names that key",
-	contract.ErrNeedsLoad)
+	replica.ErrNeedsLoad)
 
 // maxNotedKeys bounds the memory for a transaction of the target. The inserts after so many keys are not checked.
 const maxNotedKeys = 1 << 20
@@ -41,7 +41,7 @@ type keyCheck struct {
 func (w *tableWriter) noteKeys(r *streamformat.Record) (err error) {
 	s, c := &w.table.state, &w.keys
 	isSettled := s.IsCurrent() && !s.HasLoad() && !s.IsComparing
-	if !r.MayRepeatKeys || !isSettled || s.Mode == contract.History || w.target.Scanner == nil {
+	if !r.MayRepeatKeys || !isSettled || s.Mode == replica.History || w.target.Scanner == nil {
 		return nil
 	}
 
@@ -125,12 +125,12 @@ func (w *tableWriter) checkKeys(ctx context.Context) error {
 // hasRowWith reports whether the table has a row that is not deleted for one of some keys. It reads only the columns for that.
 func (w *tableWriter) hasRowWith(ctx context.Context, keys []tablescan.Tuple) (isFound bool, _ error) {
 	enc, d := w.table.encoder, w.keys.definition
-	scanned, columns := &tablestream.Definition{Name: d.Name}, []contract.Column(nil)
+	scanned, columns := &tablestream.Definition{Name: d.Name}, []replica.Column(nil)
 	for i, column := range d.Key {
 		scanned.Columns, scanned.Key = append(scanned.Columns, d.Columns[column]), append(scanned.Key, i)
 		columns = append(columns, enc.Columns[enc.Shape.SourceKey[i]])
 	}
-	if deleted := enc.ColumnWith(contract.RoleDeleted); deleted != nil {
+	if deleted := enc.ColumnWith(replica.RoleDeleted); deleted != nil {
 		columns = append(columns, *deleted)
 	}
 

@@ -4,14 +4,14 @@ import (
 	"context"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
-// replica is what a task knows about one table. After an error of the connection it is kept, and the method that has failed can
+// tableReplica is what a task knows about one table. After an error of the connection it is kept, and the method that has failed can
 // be called again. After any other error it is discarded, and made again from the stored state and the topic.
-type replica struct {
+type tableReplica struct {
 	*setup
 	catalog      *catalog
 	status       *reporter
@@ -29,7 +29,7 @@ type replica struct {
 }
 
 // open resumes or adopts the table that the catalog has found for a topic, or begins a new one.
-func (t *replica) open(ctx context.Context, origin connectapi.Origin, d *tablestream.Definition) error {
+func (t *tableReplica) open(ctx context.Context, origin connectapi.Origin, d *tablestream.Definition) error {
 	topic := origin.Topic
 	switch {
 	case t.table.isOurs(topic):
@@ -42,14 +42,14 @@ func (t *replica) open(ctx context.Context, origin connectapi.Origin, d *tablest
 	}
 
 	former := t.table.state
-	if t.table.begin(topic, d.Name); t.table.state.Mode == contract.Mirror {
+	if t.table.begin(topic, d.Name); t.table.state.Mode == replica.Mirror {
 		return nil
 	}
 	return t.findPredecessor(ctx, former, origin)
 }
 
 // resume goes on with a table that is ours.
-func (t *replica) resume(ctx context.Context, source contract.Name) error {
+func (t *tableReplica) resume(ctx context.Context, source replica.Name) error {
 	if err := t.table.checkMode(); err != nil {
 		return err
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // reporter passes conditions and the list of tables to the worker, and limits how often that happens.
@@ -97,7 +97,7 @@ func (r *reporter) publish(count int, list func() []connectapi.TableStatus) {
 	}
 	clear(r.counted)
 	r.endAnnouncements()
-	r.task.Meter.Set(contract.BufferedMetric, float64(r.memory.bufferedBytes))
+	r.task.Meter.Set(replica.BufferedMetric, float64(r.memory.bufferedBytes))
 	if !r.hasFreshStatus {
 		return
 	}

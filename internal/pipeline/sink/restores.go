@@ -22,7 +22,7 @@ const causeOfDoubt = "the data directory was restored, and the binlog or WAL has
 	"change, as after a failover"
 
 // enterHistory moves the table to the first record that it gets of another history of its topic.
-func (t *replica) enterHistory(origin connectapi.Origin, r *streamformat.Record) error {
+func (t *tableReplica) enterHistory(origin connectapi.Origin, r *streamformat.Record) error {
 	if err := t.table.awaitApprovalOfRules(origin, r); err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (t *replica) enterHistory(origin connectapi.Origin, r *streamformat.Record)
 }
 
 // rejoin reports whether the table skips a record of its restored topic. The first record that it does not skip ends its search.
-func (t *replica) rejoin(r *streamformat.Record) (isSkipped bool) {
+func (t *tableReplica) rejoin(r *streamformat.Record) (isSkipped bool) {
 	s := &t.table.state
 	s.NoteRepeat(r)
 
@@ -78,7 +78,7 @@ func (t *replica) rejoin(r *streamformat.Record) (isSkipped bool) {
 }
 
 // endsSearch reports whether the table has to take a record of its restored topic, at whatever position.
-func (t *replica) endsSearch(r *streamformat.Record) bool {
+func (t *tableReplica) endsSearch(r *streamformat.Record) bool {
 	if r.IsCaughtUp || r.FollowsGap || !r.Run.HasLog() {
 		return true
 	}
@@ -91,7 +91,7 @@ func (t *replica) endsSearch(r *streamformat.Record) bool {
 
 // noteRepeatedInvalid asks for a resync if a skipped record is an Invalid. The table may have been resynced for that Invalid before
 // the restore. But the restored source does not know that, and sends no further Invalid until a resync has begun.
-func (t *replica) noteRepeatedInvalid(r *streamformat.Record) {
+func (t *tableReplica) noteRepeatedInvalid(r *streamformat.Record) {
 	switch {
 	case r.Kind != streamformat.Invalid || r.Scope != nil:
 	case r.IsRewrite:

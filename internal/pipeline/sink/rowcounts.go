@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // A TRUNCATE in the target leaves a table's state as it is. Counting the rows of each table would cost too much, but asking for
@@ -15,9 +15,9 @@ import (
 const causeEmptied = "somebody has emptied the target's table"
 
 // minRowsAfter returns how many rows a mirror has at least after some batches, if it had at least so many before.
-func minRowsAfter(rows int64, batches []*contract.Batch) int64 {
+func minRowsAfter(rows int64, batches []*replica.Batch) int64 {
 	for _, b := range batches {
-		if count := int64(len(b.Rows)); b.Op == contract.Delete || b.Op == contract.DeleteEqual {
+		if count := int64(len(b.Rows)); b.Op == replica.Delete || b.Op == replica.DeleteEqual {
 			rows = max(rows-count, 0)
 		} else {
 			rows = max(rows, count)
@@ -31,7 +31,7 @@ func minRowsAfter(rows int64, batches []*contract.Batch) int64 {
 func (t *storedTable) isEmptied(ctx context.Context) bool {
 	s := &t.stored
 	isStreaming := t.exists && s.Phase() == follow.Streaming && !s.IsDropped && t.state.IsCurrent()
-	hasRows := s.Mode == contract.Mirror && s.MinRows > 0 && len(s.LeftOut.Live) == 0
+	hasRows := s.Mode == replica.Mirror && s.MinRows > 0 && len(s.LeftOut.Live) == 0
 	mayLoad := !t.state.IsOnlyCopy && !s.IsWayBack && !t.catalog.isCopy() && !t.catalog.wasEmptied[s.Topic]
 	if t.target.RowCounter == nil || !isStreaming || !hasRows || !mayLoad || t.encoder == nil || t.transactions.hasWritten(t) {
 		return false
@@ -42,13 +42,13 @@ func (t *storedTable) isEmptied(ctx context.Context) bool {
 
 // emptinessRequest asks whether a table is empty.
 type emptinessRequest struct {
-	table   *contract.Table
+	table   *replica.Table
 	isEmpty bool
 }
 
 // isEmpty reports whether a table is known to be empty. A check that fails is left to the next inspection, since the next write
 // reports any error that lasts.
-func (c *caller) isEmpty(ctx context.Context, t *contract.Table) bool {
+func (c *caller) isEmpty(ctx context.Context, t *replica.Table) bool {
 	const timeout = 2 * time.Second // other tables wait meanwhile, also for one that somebody has locked
 
 	check := func(requests []*emptinessRequest) error {
@@ -74,7 +74,7 @@ func (c *caller) findEmpty(ctx context.Context, requests []*emptinessRequest) er
 		return err
 	}
 
-	tables := make([]*contract.Table, len(requests))
+	tables := make([]*replica.Table, len(requests))
 	for i, r := range requests {
 		tables[i] = r.table
 	}
@@ -101,10 +101,10 @@ func (t *storedTable) lacksLoadedRows(ctx context.Context) (lacks bool, _ error)
 		return false, nil
 	}
 
-	err := t.asLongStep(func(ctx context.Context, step *contract.Step) error {
+	err := t.asLongStep(func(ctx context.Context, step *replica.Step) error {
 		hasAll, err := t.target.RowCounter.HasRows(ctx, step.Table, s.Rows)
 		lacks = !hasAll
 		return err
-	})(ctx, &contract.Step{Table: t.encoder.Table})
+	})(ctx, &replica.Step{Table: t.encoder.Table})
 	return lacks, err
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 )
 
@@ -23,7 +23,7 @@ func (s *scanSession) rangeRows(ctx context.Context, enc *rowbuffer.Encoder) (in
 	return s.target.RangeScanner.RangeRows(ctx, enc.Table, s.definition.Key[0])
 }
 
-// scanStored is like [contract.Scanner.Scan], but passes on exactly the rows of a range unless that is nil.
+// scanStored is like [replica.Scanner.Scan], but passes on exactly the rows of a range unless that is nil.
 func (s *scanSession) scanStored(ctx context.Context, scan storedScan, emit func(*tablescan.Row) error) error {
 	t := scan.encoder.Table
 	switch {
@@ -34,7 +34,7 @@ func (s *scanSession) scanStored(ctx context.Context, scan storedScan, emit func
 	}
 
 	column := s.definition.Key[0]
-	scope := &contract.Scope{Column: column, Type: t.Columns[column].Type, Values: scan.keys.Values()}
+	scope := &replica.Scope{Column: column, Type: t.Columns[column].Type, Values: scan.keys.Values()}
 	return s.target.RangeScanner.ScanScope(ctx, t, scan.columns, scope, func(row *tablescan.Row) error {
 		if !scan.keys.Has(row.Text(column)) {
 			return nil
@@ -46,7 +46,7 @@ func (s *scanSession) scanStored(ctx context.Context, scan storedScan, emit func
 // storedScan describes a scan of a replica.
 type storedScan struct {
 	encoder *rowbuffer.Encoder
-	columns []contract.Column
+	columns []replica.Column
 	filter  *tablescan.Filter // may be nil
 	keys    *tablescan.Range  // nil: all
 }

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
@@ -106,7 +106,7 @@ func (e approvalError) Error() string { return e.text + " (" + e.approval + ")" 
 
 // awaitApproval returns an error if a definition is a schema change that a user has to approve first.
 func (t *storedTable) awaitApproval(d *tablestream.Definition) error {
-	if t.cfg.SchemaChanges != contract.Pause || t.state.Live == nil {
+	if t.cfg.SchemaChanges != replica.Pause || t.state.Live == nil {
 		return nil
 	}
 
@@ -132,7 +132,7 @@ func (t *storedTable) awaitApproval(d *tablestream.Definition) error {
 // blockUntil returns the error with which the table pauses until it gets an approval.
 func (t *storedTable) blockUntil(e approvalError) error {
 	settings := map[string]string{"replica.approved": strings.Join(append(slices.Clone(t.cfg.Approved), e.approval), ",")}
-	return &contract.BlockedError{Err: e, Remedy: connectapi.Remedy{Action: connectapi.ActionConfigure, Settings: settings}}
+	return &replica.BlockedError{Err: e, Remedy: connectapi.Remedy{Action: connectapi.ActionConfigure, Settings: settings}}
 }
 
 // warnOfDepartures names the merged tables whose rows the table loses with a definition.
@@ -146,7 +146,7 @@ func (t *storedTable) warnOfDepartures(d *tablestream.Definition) {
 	if t.state.KeepsPastRows() {
 		effect = "keeps those rows only as past rows"
 	}
-	t.announce(contract.CodeShardRemoved,
+	t.announce(replica.CodeShardRemoved,
 		"table %s has had the rows of %s, which the source has dropped or renamed, or which no rule merges "+
 			"any more. Its resync %s. With schema_changes: pause, it waits for your approval first", t.name, departed, effect)
 }
@@ -176,7 +176,7 @@ func (sc *schemaChanger) alter(ctx context.Context, r *streamformat.Record) erro
 	}
 	next.NoteFills(d)
 	if next.Live = e.Next; e.WhyLoad != "" {
-		if d.IsOnlyCopy && next.Mode == contract.Mirror {
+		if d.IsOnlyCopy && next.Mode == replica.Mirror {
 			return holdChanges(fmt.Errorf("it can't be changed in place: %s", e.WhyLoad))
 		}
 		need := (*tablestate.State).NeedResync
@@ -184,7 +184,7 @@ func (sc *schemaChanger) alter(ctx context.Context, r *streamformat.Record) erro
 			need = (*tablestate.State).NeedLoad
 		}
 		sc.table.awaitLoad(func() { need(&sc.table.state, e.WhyLoad) })
-		if next.Mode == contract.Mirror {
+		if next.Mode == replica.Mirror {
 			return nil
 		}
 		need(&next, e.WhyLoad)
@@ -192,13 +192,13 @@ func (sc *schemaChanger) alter(ctx context.Context, r *streamformat.Record) erro
 	if !slices.Equal(old.KeyIDs(old.Key()), e.Next.KeyIDs(e.Next.Key())) {
 		return sc.archiveForSchemaChange(ctx)
 	}
-	if next.Mode == contract.History && !slices.Equal(old.KeyIDs(old.SourceKey), e.Next.KeyIDs(d.Key)) {
+	if next.Mode == replica.History && !slices.Equal(old.KeyIDs(old.SourceKey), e.Next.KeyIDs(d.Key)) {
 		e.Next.FormerKeyUntil = next.LastID
 	}
 
 	sc.postponeRenames(&next)
-	step := contract.Step{From: old.Table(), Table: e.Next.Table()}
-	if len(step.Alterations()) == 0 && planned == (contract.AlterPlan{}) {
+	step := replica.Step{From: old.Table(), Table: e.Next.Table()}
+	if len(step.Alterations()) == 0 && planned == (replica.AlterPlan{}) {
 		sc.table.state = next
 		return sc.table.useShape()
 	}
@@ -207,11 +207,11 @@ func (sc *schemaChanger) alter(ctx context.Context, r *streamformat.Record) erro
 		return err
 	}
 
-	err = sc.table.define(ctx, next, old, sc.table.asLongStep(func(ctx context.Context, s *contract.Step) error {
+	err = sc.table.define(ctx, next, old, sc.table.asLongStep(func(ctx context.Context, s *replica.Step) error {
 		s.Fill, s.Erases = fill, erased != nil && len(d.Columns) < len(old.SourceColumns())
 		return sc.target.Alter(ctx, s)
 	}))
-	if errclass.Is(err, errclass.NeedsLoad) && next.Mode != contract.Mirror {
+	if errclass.Is(err, errclass.NeedsLoad) && next.Mode != replica.Mirror {
 		return sc.archiveForSchemaChange(ctx)
 	}
 	if errclass.Is(err, errclass.Rejected) && sc.failRebuild(r, err) {
@@ -231,7 +231,7 @@ func (sc *schemaChanger) allowsFills(d *tablestream.Definition) bool {
 //
 // A table of the way back must not need a load because it has waited for its user. Its only DDL renames columns, which can
 // be repeated unless another column takes the old name. Without DDL, the step can be a part of the source's transaction.
-func (sc *schemaChanger) beginAlter(ctx context.Context, step *contract.Step) (context.Context, error) {
+func (sc *schemaChanger) beginAlter(ctx context.Context, step *replica.Step) (context.Context, error) {
 	switch renames, reusesName := findRenames(step); {
 	case sc.table.canBeFed():
 		return ctx, sc.table.guardWithFeed(ctx)
@@ -244,10 +244,10 @@ func (sc *schemaChanger) beginAlter(ctx context.Context, step *contract.Step) (c
 }
 
 // findRenames reports whether a step renames a column, and whether another column then takes the old name.
-func findRenames(step *contract.Step) (renames, reusesName bool) {
+func findRenames(step *replica.Step) (renames, reusesName bool) {
 	for _, a := range step.Alterations() {
 		if a.From != nil && a.To != nil && a.From.Name != a.To.Name {
-			hasOldName := func(c contract.Column) bool { return c.ID != a.To.ID && strings.EqualFold(c.Name, a.From.Name) }
+			hasOldName := func(c replica.Column) bool { return c.ID != a.To.ID && strings.EqualFold(c.Name, a.From.Name) }
 			renames, reusesName = true, reusesName || slices.ContainsFunc(step.Table.Columns, hasOldName)
 		}
 	}
@@ -261,7 +261,7 @@ func (sc *schemaChanger) archiveForSchemaChange(ctx context.Context) error {
 
 // archive renames a table with past rows, and makes way for a new one. The reason follows the table's name in a sentence.
 func (sc *schemaChanger) archive(ctx context.Context, reason string) error {
-	var name contract.Name
+	var name replica.Name
 	for number, isTaken := 1, true; isTaken; number++ {
 		name = sc.table.archiveName(number)
 		exists, stored, err := sc.target.Inspect(ctx, name)
@@ -276,7 +276,7 @@ func (sc *schemaChanger) archive(ctx context.Context, reason string) error {
 	if err := sc.table.rename(ctx, name, archived); err != nil {
 		return fmt.Errorf("renaming it to %s: %w", name, err)
 	}
-	sc.table.announce(contract.CodeArchived, "table %s %s. Its past rows are now in %s", sc.table.name, reason, name)
+	sc.table.announce(replica.CodeArchived, "table %s %s. Its past rows are now in %s", sc.table.name, reason, name)
 
 	sc.table.exists, sc.table.revision, sc.table.encoder, sc.table.fitted, sc.table.isContinued = false, 0, nil, nil, true
 	sc.table.inheritNames(&archived)
@@ -344,7 +344,7 @@ func (sc *schemaChanger) createOrStage(ctx context.Context, next tablestate.Stat
 		if next.Claim.Millis != 0 {
 			next.CreatedMillis = time.Now().UnixMilli()
 		}
-		create := sc.calls.grouped(&contract.Call{Kind: contract.CallCreate}, sc.table.asLongStep(sc.target.Create))
+		create := sc.calls.grouped(&replica.Call{Kind: replica.CallCreate}, sc.table.asLongStep(sc.target.Create))
 		return sc.unlessRejected(ctx, sc.table.define(ctx, next, nil, sc.withStructure(r, next.Live, create)))
 	}
 
@@ -377,7 +377,7 @@ func (t *storedTable) warnOfCollisions(s *shapes.Shape) {
 		return
 	}
 
-	t.announce(contract.CodeColumnsCollide,
+	t.announce(replica.CodeColumnsCollide,
 		"the names of some columns collide in table %s, so %.800s. If the target had this table before, "+
 			"check the queries that read these columns. To choose their names, use rename", t.name, strings.Join(descriptions, ", and "))
 }
@@ -413,6 +413,6 @@ func (t *storedTable) warnOfLayout() {
 		return
 	}
 	if _, problems := t.designer.ResolveLayout(t.state.Layout, s); problems != nil {
-		t.announce(contract.CodeLayoutIgnored, "table %s: %s. Correct its rule", t.name, strings.Join(problems, "; "))
+		t.announce(replica.CodeLayoutIgnored, "table %s: %s. Correct its rule", t.name, strings.Join(problems, "; "))
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/scopes"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -66,7 +66,7 @@ func (sc *schemaChanger) returnTo(ctx context.Context, epoch string) error {
 }
 
 // filterFor returns the filter of a scope for a table with a shape, or nil if the scope is nil.
-func filterFor(scope *tablestream.Scope, s *shapes.Shape) (*contract.Scope, error) {
+func filterFor(scope *tablestream.Scope, s *shapes.Shape) (*replica.Scope, error) {
 	if scope == nil {
 		return nil, nil
 	}
@@ -76,7 +76,7 @@ func filterFor(scope *tablestream.Scope, s *shapes.Shape) (*contract.Scope, erro
 // changeFilter returns a function that reports whether the table takes a change, or nil if it takes all.
 func (t *storedTable) changeFilter(d *tablestream.Definition) func(*streamformat.Change) bool {
 	s := &t.state
-	if s.Mode != contract.Mirror || s.Stale == nil && s.LoadScope() == nil || !s.IsFollowing() {
+	if s.Mode != replica.Mirror || s.Stale == nil && s.LoadScope() == nil || !s.IsFollowing() {
 		return nil
 	}
 
@@ -114,7 +114,7 @@ func (ld *loader) checkScope(scope *tablestream.Scope, r *streamformat.Record) {
 func (ld *loader) obstacleOfScope(scope *tablestream.Scope, r *streamformat.Record) error {
 	s := &ld.table.state
 	switch {
-	case !ld.traits.HasScopes, s.Mode == contract.History && ld.target.ScopeScanner == nil:
+	case !ld.traits.HasScopes, s.Mode == replica.History && ld.target.ScopeScanner == nil:
 		return errors.New("its target replaces only whole tables")
 	case s.Live == nil, s.IsPrepared:
 		return errors.New("a user has prepared it")
@@ -129,7 +129,7 @@ func (ld *loader) obstacleOfScope(scope *tablestream.Scope, r *streamformat.Reco
 		return err
 	}
 	compared := f.Columns()
-	if s.Mode == contract.History {
+	if s.Mode == replica.History {
 		compared = s.Live.SourceKey
 	}
 	for _, i := range compared {
@@ -209,9 +209,9 @@ func (ld *loader) finishScope(ctx context.Context, r *streamformat.Record) error
 	f, err := filterFor(s.Load.Scope, s.Live)
 	switch {
 	case err != nil:
-	case s.Mode == contract.Mirror:
+	case s.Mode == replica.Mirror:
 		err = ld.swapScope(ctx, f)
-	case s.Mode == contract.History:
+	case s.Mode == replica.History:
 		err = ld.deleteVanished(ctx, f, r)
 	}
 
@@ -225,25 +225,25 @@ func (ld *loader) finishScope(ctx context.Context, r *streamformat.Record) error
 	return err
 }
 
-func (ld *loader) swapScope(ctx context.Context, f *contract.Scope) error {
+func (ld *loader) swapScope(ctx context.Context, f *replica.Scope) error {
 	next := ld.table.state
 	if !next.Live.HasColumnsOf(next.Staged.Definition()) {
-		return fmt.Errorf("%w: it was altered during its load", contract.ErrNeedsLoad)
+		return fmt.Errorf("%w: it was altered during its load", replica.ErrNeedsLoad)
 	}
 
 	next.EndLoad()
 	next.Staged = nil
 	if next.MergeLeftOut(); next.LeftOut.Live.AreTooMany() || ld.table.wantsRowsWithoutSourceKey(next.LeftOut.Live) {
-		return fmt.Errorf("%w: it has left out rows that the scope may have replaced", contract.ErrNeedsLoad)
+		return fmt.Errorf("%w: it has left out rows that the scope may have replaced", replica.ErrNeedsLoad)
 	}
-	return ld.table.change(ctx, next, next.Live, func(ctx context.Context, s *contract.Step) error {
+	return ld.table.change(ctx, next, next.Live, func(ctx context.Context, s *replica.Step) error {
 		s.Scope = f
 		return ld.target.Swap(ctx, s)
 	})
 }
 
 // deleteVanished adds a delete to a history for each key in the scope that neither the load nor a change has brought again.
-func (ld *loader) deleteVanished(ctx context.Context, f *contract.Scope, r *streamformat.Record) error {
+func (ld *loader) deleteVanished(ctx context.Context, f *replica.Scope, r *streamformat.Record) error {
 	const maxBufferBytes = 4 << 20
 
 	// The search tells loaded rows from older ones by their numbers. So all rows, and the state with the last number, must be
@@ -256,8 +256,8 @@ func (ld *loader) deleteVanished(ctx context.Context, f *contract.Scope, r *stre
 	search := &vanishedKeySearch{Table: ld.table.encoder.Table, Definition: s.Live.Definition(), Scope: f}
 	search.LoadedAfter, search.LastID = s.Load.FirstID, s.LastID
 	defer search.Close()
-	scan := func(ctx context.Context, _ *contract.Step) error { return search.Scan(ctx, ld.target.ScopeScanner) }
-	if err := ld.table.asLongStep(scan)(ctx, &contract.Step{Table: search.Table}); err != nil {
+	scan := func(ctx context.Context, _ *replica.Step) error { return search.Scan(ctx, ld.target.ScopeScanner) }
+	if err := ld.table.asLongStep(scan)(ctx, &replica.Step{Table: search.Table}); err != nil {
 		return err
 	}
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -18,15 +19,14 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
 
 // NewSession returns a session for [connectapi.Sink.OpenScanner], which closes the target with itself. If the target is a
-// [contract.Scanner], the worker can verify its tables in the session. If it is a [contract.Loader], the worker can write ranges.
-func NewSession(cfg contract.Config, target contract.Target) connectapi.Scanner {
+// [replica.Scanner], the worker can verify its tables in the session. If it is a [replica.Loader], the worker can write ranges.
+func NewSession(cfg replica.Config, target replica.Target) connectapi.Scanner {
 	s := newParts(cfg, abilities.Of(target)).newSession()
 	s.messages.Writer = &s.ranges
 
@@ -96,7 +96,7 @@ func (s *scanSession) handle(ctx context.Context, r *reads.Request, out *reads.O
 	}
 
 	columns := slices.Clone(l.Columns[:len(s.definition.Columns)])
-	for _, role := range []contract.Role{contract.RoleDeleted, contract.RoleOriginals} {
+	for _, role := range []replica.Role{replica.RoleDeleted, replica.RoleOriginals} {
 		if c := l.ColumnWith(role); c != nil {
 			columns = append(columns, *c)
 		}
@@ -148,7 +148,7 @@ func (s *scanSession) handle(ctx context.Context, r *reads.Request, out *reads.O
 // findEncoder returns the encoder of the replica, if that follows the session's definition.
 func (s *scanSession) findEncoder(ctx context.Context) (*rowbuffer.Encoder, error) {
 	switch {
-	case s.cfg.Mode == contract.History:
+	case s.cfg.Mode == replica.History:
 		return nil, fmt.Errorf("%w: a history has changes, and no current rows", tablescan.ErrNoRows)
 	case s.target.Scanner == nil:
 		return nil, fmt.Errorf("%w: its plugin reads no current rows", tablescan.ErrUnsupported)
@@ -176,10 +176,10 @@ func (s *scanSession) scanRows(ctx context.Context, scan storedScan, out *reads.
 		return err
 	}
 
-	indexOf := func(role contract.Role) int {
-		return slices.IndexFunc(scan.columns, func(c contract.Column) bool { return c.Role == role })
+	indexOf := func(role replica.Role) int {
+		return slices.IndexFunc(scan.columns, func(c replica.Column) bool { return c.Role == role })
 	}
-	count, deletedAt, originalsAt := len(s.definition.Columns), indexOf(contract.RoleDeleted), indexOf(contract.RoleOriginals)
+	count, deletedAt, originalsAt := len(s.definition.Columns), indexOf(replica.RoleDeleted), indexOf(replica.RoleOriginals)
 
 	var object []byte
 	return s.scanAsSource(ctx, scan, func(row *tablescan.Row) error {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
@@ -40,12 +40,12 @@ func (w *statusWorker) shown() shownStatus {
 }
 
 func TestOnlyAVerySlowStepOnSomeRowsIsAWaitForTheTarget(t *testing.T) {
-	orders := &contract.Table{Name: contract.Name{Table: "orders"}}
+	orders := &replica.Table{Name: replica.Name{Table: "orders"}}
 	working := shownStatus{activity: "the target is working on table orders"}
 
 	for name, c := range map[string]struct {
 		stored tablestate.State
-		from   *contract.Table
+		from   *replica.Table
 		waits  string // after five minutes
 	}{
 		"a write":           {waits: "the target to write table orders"},
@@ -57,7 +57,7 @@ func TestOnlyAVerySlowStepOnSomeRowsIsAWaitForTheTarget(t *testing.T) {
 			r := &storedTable{stored: c.stored}
 			r.task = &table.Task{Meter: table.NewMeter(host), Status: connectapi.NewStatus(host)}
 
-			end := r.showIfSlow(&contract.Step{Table: orders, From: c.from})
+			end := r.showIfSlow(&replica.Step{Table: orders, From: c.from})
 			for _, want := range []shownStatus{working, {waitingFor: c.waits, activity: working.activity}} {
 				time.Sleep(4 * time.Minute)
 				synctest.Wait()

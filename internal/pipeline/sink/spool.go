@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 )
 
@@ -84,13 +84,13 @@ func (w *tableWriter) commitSpool(ctx context.Context) error {
 		return err
 	}
 	w.buffer.IsSealed = true
-	commit := func(ctx context.Context, s *contract.Step) error {
+	commit := func(ctx context.Context, s *replica.Step) error {
 		return w.calls.overlap(ctx, func() error { return w.buffer.Spool.Commit(ctx, s) })
 	}
-	if err := w.table.store(ctx, w.table.state, contract.Step{Table: w.table.encoder.Table}, commit); err != nil {
+	if err := w.table.store(ctx, w.table.state, replica.Step{Table: w.table.encoder.Table}, commit); err != nil {
 		return err
 	}
 
-	w.task.Meter.Add(w.table.name.String(), contract.RowsMetric, int64(w.buffer.SpooledRows))
+	w.task.Meter.Add(w.table.name.String(), replica.RowsMetric, int64(w.buffer.SpooledRows))
 	return nil
 }

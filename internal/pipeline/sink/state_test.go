@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
@@ -21,33 +21,33 @@ import (
 )
 
 // plainTarget has only names and types.
-type plainTarget struct{ contract.Target }
+type plainTarget struct{ replica.Target }
 
 func (plainTarget) ColumnName(name string) string { return strings.ReplaceAll(name, " ", "_") }
 
-func (p plainTarget) TableName(name contract.Name) contract.Name {
-	return contract.Name{Table: strings.ToLower(p.ColumnName(name.Table))}
+func (p plainTarget) TableName(name replica.Name) replica.Name {
+	return replica.Name{Table: strings.ToLower(p.ColumnName(name.Table))}
 }
 
-func (plainTarget) Inspect(context.Context, contract.Name) (bool, contract.State, error) {
-	return false, contract.State{}, nil
+func (plainTarget) Inspect(context.Context, replica.Name) (bool, replica.State, error) {
+	return false, replica.State{}, nil
 }
 
-func (plainTarget) ColumnType(c contract.Column) (string, table.Limits) {
+func (plainTarget) ColumnType(c replica.Column) (string, table.Limits) {
 	return c.Type.String(), table.Limits{}
 }
 
-func (plainTarget) Traits() contract.Traits {
-	return contract.Traits{MaxNameBytes: 16, IgnoresCase: true}
+func (plainTarget) Traits() replica.Traits {
+	return replica.Traits{MaxNameBytes: 16, IgnoresCase: true}
 }
 
-func plainParts(cfg contract.Config) *parts {
+func plainParts(cfg replica.Config) *parts {
 	return newParts(cfg, abilities.Of(plainTarget{}))
 }
 
 // define returns a table without a key. Each column is ID:NAME.
 func define(columns ...string) *tablestream.Definition {
-	d := &tablestream.Definition{Name: contract.Name{Table: "t"}, Epoch: "e"}
+	d := &tablestream.Definition{Name: replica.Name{Table: "t"}, Epoch: "e"}
 	for _, column := range columns {
 		id, name, _ := strings.Cut(column, ":")
 		d.Columns = append(d.Columns, tablestream.Column{ID: id, Name: name, Schema: tablestream.Schema{Schema: connectapi.Int32Schema}})
@@ -57,10 +57,10 @@ func define(columns ...string) *tablestream.Definition {
 
 func TestTheStateOfVersion1(t *testing.T) {
 	const path = "testdata/state-v1.json"
-	w := plainParts(contract.Config{Mode: contract.SoftDelete})
+	w := plainParts(replica.Config{Mode: replica.SoftDelete})
 	live := w.designer.Evolve(w.designer.Evolve(nil, define("1:a", "2:b")).Next, define("2:c")).Next
 	want := tablestate.State{
-		Version: 1, Owner: "shop", FormerOwners: []string{"old"}, Mode: contract.SoftDelete, Topic: "shop.table.db.t", History: "h", Offset: 7,
+		Version: 1, Owner: "shop", FormerOwners: []string{"old"}, Mode: replica.SoftDelete, Topic: "shop.table.db.t", History: "h", Offset: 7,
 		Position: streamformat.Position{1, 2, 3}, Barrier: 4, LastID: 5, Live: live, Staged: live, Generation: 6, IsLoading: true,
 		MayOverlap: true, HasLoaded: true, Rows: 8, ExpectedRows: 9, NeedsLoad: true, IsRejected: true, Cause: "why", IsDropped: true, MovedTo: "to",
 	}
@@ -76,11 +76,11 @@ func TestTheStateOfVersion1(t *testing.T) {
 		t.Fatalf("got %s (%v), want %s", gotText, err, wantText)
 	}
 
-	l, err := w.newTable(contract.Name{}).newEncoder(contract.Name{Table: "t"}, got.Live, false)
+	l, err := w.newTable(replica.Name{}).newEncoder(replica.Name{Table: "t"}, got.Live, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	builder := rowbuffer.Builder{State: &tablestate.State{Mode: contract.SoftDelete}, Encoder: l, Buffer: rowbuffer.NewBuffer(l)}
+	builder := rowbuffer.Builder{State: &tablestate.State{Mode: replica.SoftDelete}, Encoder: l, Buffer: rowbuffer.NewBuffer(l)}
 	if err := builder.AddBlock(&streamformat.Record{Data: connectapi.AppendInt(nil, 3)}); err != nil {
 		t.Fatal(err)
 	}
@@ -96,8 +96,8 @@ func TestTheStateOfVersion1(t *testing.T) {
 
 func TestTheStateOfVersion2(t *testing.T) {
 	const path = "testdata/state-v2.json"
-	live := plainParts(contract.Config{Mode: contract.Mirror}).designer.Evolve(nil, define("1:a")).Next
-	want := tablestate.State{Version: 2, Owner: "shop", Mode: contract.Mirror, Topic: "shop.table.db.t", Offset: 7, Live: live, Generation: 6}
+	live := plainParts(replica.Config{Mode: replica.Mirror}).designer.Evolve(nil, define("1:a")).Next
+	want := tablestate.State{Version: 2, Owner: "shop", Mode: replica.Mirror, Topic: "shop.table.db.t", Offset: 7, Live: live, Generation: 6}
 	want.Load = &tablestate.RangeLoad{
 		Round: 1, Start: 3, From: streamformat.Position{1, 2, 3}, HasChanges: true, MayOverlap: true,
 		Done: tablestate.RangeSet{Below: 2, Others: []int64{4}}, FirstID: 8, LastID: 9, End: 10, WasOutdated: true,
@@ -115,7 +115,7 @@ func TestTheStateOfVersion2(t *testing.T) {
 }
 
 func TestColumnsGetNamesOfTheirOwn(t *testing.T) {
-	w := plainParts(contract.Config{Mode: contract.Mirror, SchemaChanges: contract.KeepColumns})
+	w := plainParts(replica.Config{Mode: replica.Mirror, SchemaChanges: replica.KeepColumns})
 	first := w.designer.Evolve(nil, define("1:a b", "2:a_b", "3:A_B", "4:_row_number", "5:a very long name, the first", "6:a very long name, the last")).Next
 	second := w.designer.Evolve(first, define("1:a b", "7:a_b")).Next
 
@@ -134,7 +134,7 @@ func TestColumnsGetNamesOfTheirOwn(t *testing.T) {
 }
 
 func TestColumnsThatOnlyMatchInUpperCaseCollide(t *testing.T) {
-	s := plainParts(contract.Config{}).designer.Evolve(nil, define("1:i", "2:ı")).Next
+	s := plainParts(replica.Config{}).designer.Evolve(nil, define("1:i", "2:ı")).Next
 
 	if got := s.Columns[1].Name; got != "ı_2" {
 		t.Errorf("the second column is named %s", got)
@@ -142,10 +142,10 @@ func TestColumnsThatOnlyMatchInUpperCaseCollide(t *testing.T) {
 }
 
 func TestATableWhoseNameMustChangeTakesNoOtherOnesName(t *testing.T) {
-	names := plainParts(contract.Config{})
+	names := plainParts(replica.Config{})
 	for source, count := range map[string]int{"Orders": 2, "order items": 1, "seventeen_letters": 1} {
-		got := names.designer.TableNames(contract.Name{Table: source})
-		if last := got[len(got)-1].Table; len(got) != count || len(last) > 16 || !strings.HasSuffix(last, contract.Name{Table: source}.Hash()) {
+		got := names.designer.TableNames(replica.Name{Table: source})
+		if last := got[len(got)-1].Table; len(got) != count || len(last) > 16 || !strings.HasSuffix(last, replica.Name{Table: source}.Hash()) {
 			t.Errorf("%s gets %v", source, got)
 		}
 	}
@@ -153,11 +153,11 @@ func TestATableWhoseNameMustChangeTakesNoOtherOnesName(t *testing.T) {
 
 func TestAnEmptyTargetKeepsANameForTheOlderTable(t *testing.T) {
 	d := &tablestream.Definition{
-		Name:      contract.Name{Namespace: "archive", Table: "users"},
-		Namesakes: []contract.Name{{Namespace: "public", Table: "users"}},
+		Name:      replica.Name{Namespace: "archive", Table: "users"},
+		Namesakes: []replica.Name{{Namespace: "public", Table: "users"}},
 	}
 	for tables, want := range map[string]string{"": "users_" + d.Name.Hash(), "archive.*": "users"} {
-		got, err := plainParts(contract.Config{Tables: strings.Fields(tables)}).catalog.find(t.Context(), "topic", d)
+		got, err := plainParts(replica.Config{Tables: strings.Fields(tables)}).catalog.find(t.Context(), "topic", d)
 
 		if err != nil || got.name.Table != want {
 			t.Errorf("with the tables %q it gets %v, want %s: %v", tables, got, want, err)
@@ -175,8 +175,8 @@ func TestTheStateOfAnAdoptedTable(t *testing.T) {
 		FormerOwners:  []string{"shop/old/copy"},
 		Claim:         tablestate.Claim{Claim: streamformat.Claim{Millis: 1767225600000, Job: "0a1b2c3d4e"}, Adopts: true},
 		CreatedMillis: 1767225000000,
-		Mode:          contract.History,
-		Live:          plainParts(contract.Config{Mode: contract.History}).designer.Evolve(nil, d).Next,
+		Mode:          replica.History,
+		Live:          plainParts(replica.Config{Mode: replica.History}).designer.Evolve(nil, d).Next,
 		SkipsChanges:  true,
 		Gap:           tablestate.Gap{Cause: tablestate.CauseAdopted},
 	}
@@ -242,14 +242,14 @@ func TestTheStateOfVersion3(t *testing.T) {
 	want := tablestate.State{
 		Version: 3,
 		Owner:   "shop",
-		Mode:    contract.History,
-		Live:    plainParts(contract.Config{Mode: contract.History}).designer.Evolve(nil, define("1:a")).Next,
+		Mode:    replica.History,
+		Live:    plainParts(replica.Config{Mode: replica.History}).designer.Evolve(nil, define("1:a")).Next,
 	}
 	want.Gap, want.ChangeMillis, want.FailedLoads = tablestate.Gap{Cause: "why", FromMillis: 1, UntilMillis: 2}, 2, 1
 	want.Load = &tablestate.RangeLoad{Start: 3, End: 4, Task: 5, KeepsEarly: true, EarlyID: 6, Snapshot: streamformat.Position{7, 8}}
 	want.IsWayBack, want.Live.KnowsCounters = true, true
-	want.Live.Columns[0].Conversion = contract.Conversion{To: "timestamptz", Zone: "Asia/Tokyo"}
-	want.Live.Columns[0].Lineage = contract.Lineage{Parents: []tablestream.ColumnName{{Table: contract.Name{Table: "p"}, Column: "id"}}, IsCounted: true}
+	want.Live.Columns[0].Conversion = replica.Conversion{To: "timestamptz", Zone: "Asia/Tokyo"}
+	want.Live.Columns[0].Lineage = replica.Lineage{Parents: []tablestream.ColumnName{{Table: replica.Name{Table: "p"}, Column: "id"}}, IsCounted: true}
 	wantText, _ := json.MarshalIndent(want, "", "  ")
 
 	stored, err := os.ReadFile(path)

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/load"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/tablelimit"
@@ -92,7 +92,7 @@ func (d *dispatcher) remedyFor(t *topic) connectapi.TableRemedy {
 		return connectapi.RemedyResync
 	case !errclass.Is(t.failure, errclass.Held):
 		return ""
-	case d.cfg.Mode == contract.Mirror && !t.definition.IsOnlyCopy:
+	case d.cfg.Mode == replica.Mirror && !t.definition.IsOnlyCopy:
 		return connectapi.RemedyResync
 	}
 	return connectapi.RemedySkipWaiting
@@ -125,7 +125,7 @@ func (t *topic) rememberStatus() {
 // visibleRows returns what readers see of a table that has a state.
 func (t *storedTable) visibleRows(s *tablestate.State) connectapi.VisibleRows {
 	isAdopted := s.Live == nil
-	isFilledInPlace := s.Mode == contract.Mirror && s.HasLoad() && s.Staged == nil && s.LoadScope() == nil
+	isFilledInPlace := s.Mode == replica.Mirror && s.HasLoad() && s.Staged == nil && s.LoadScope() == nil
 	if t.exists && (isAdopted || s.HasLoaded && !isFilledInPlace) {
 		return connectapi.RowsComplete
 	}
@@ -133,7 +133,7 @@ func (t *storedTable) visibleRows(s *tablestate.State) connectapi.VisibleRows {
 }
 
 // describe fills in a status from the table's stored state. It also counts spooled rows, so that a load shows progress.
-func (t *replica) describe(status *connectapi.TableStatus) {
+func (t *tableReplica) describe(status *connectapi.TableStatus) {
 	s := cmp.Or(t.writer.shown, &t.table.stored)
 	status.State, status.VisibleRows = connectapi.TableLoading, t.table.visibleRows(s)
 	status.Table, status.Barrier, status.Cause = t.table.name.String(), s.Barrier, s.Cause

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 )
 
@@ -15,11 +15,11 @@ import (
 
 // writeOnly is a target without atomic writes.
 type writeOnly struct {
-	contract.Target
+	replica.Target
 	write func() error
 }
 
-func (w writeOnly) Write(context.Context, *contract.Step, []*contract.Batch) error { return w.write() }
+func (w writeOnly) Write(context.Context, *replica.Step, []*replica.Batch) error { return w.write() }
 
 type idleWorker struct{ connectapi.SinkContext }
 
@@ -31,7 +31,7 @@ func (idleWorker) ReportActivity(string) {}
 
 // Another table's writer may report meanwhile, and the leader would then start a resync.
 func TestATableNeedsNoLoadUnlessItsGuardedWriteFails(t *testing.T) {
-	p := plainParts(contract.Config{})
+	p := plainParts(replica.Config{})
 	_, err := table.Open(t.Context(), idleWorker{}, table.Options{}, func(task *table.Task) (table.Writer, error) {
 		return p.startTask(task, waitingDecisions{}), nil
 	})
@@ -39,8 +39,8 @@ func TestATableNeedsNoLoadUnlessItsGuardedWriteFails(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	r := p.newReplica(p.newTable(contract.Name{}))
-	r.table.encoder = &rowbuffer.Encoder{Table: &contract.Table{}}
+	r := p.newReplica(p.newTable(replica.Name{}))
+	r.table.encoder = &rowbuffer.Encoder{Table: &replica.Table{}}
 	r.writer.buffer = &rowbuffer.Buffer{Encoder: r.table.encoder, DeletesRows: true}
 	needsLoad := func() bool {
 		var status connectapi.TableStatus

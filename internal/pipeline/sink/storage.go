@@ -4,7 +4,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 )
 
 // reviewStorage reports the target's traffic, and has the tables reported if their intervals or files have changed. Those change
@@ -12,12 +12,12 @@ import (
 func (d *dispatcher) reviewStorage(now time.Time) {
 	if isCharged(d.traits.Traffic) {
 		usage, meter := d.traits.Traffic.Usage(), d.task.Meter
-		meter.Set(contract.StoreWritesMetric, float64(usage.Writes))
-		meter.Set(contract.StoreReadsMetric, float64(usage.Reads))
-		meter.Set(contract.StoreDeletesMetric, float64(usage.Deletes))
-		meter.Set(contract.StoreWrittenMetric, float64(usage.BytesWritten))
-		meter.Set(contract.StoreReadMetric, float64(usage.BytesRead))
-		meter.Set(contract.WriteRateMetric, float64(d.pacer.writes.PerMinute(now, usage.Writes)))
+		meter.Set(replica.StoreWritesMetric, float64(usage.Writes))
+		meter.Set(replica.StoreReadsMetric, float64(usage.Reads))
+		meter.Set(replica.StoreDeletesMetric, float64(usage.Deletes))
+		meter.Set(replica.StoreWrittenMetric, float64(usage.BytesWritten))
+		meter.Set(replica.StoreReadMetric, float64(usage.BytesRead))
+		meter.Set(replica.WriteRateMetric, float64(d.pacer.writes.PerMinute(now, usage.Writes)))
 	}
 
 	for _, t := range d.topicsInOrder() {

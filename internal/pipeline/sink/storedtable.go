@@ -8,9 +8,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -28,9 +28,9 @@ type storedTable struct {
 	transactions *transactions // nil unless the task keeps transactions whole
 
 	topic       *topic // nil unless a task has opened the table
-	name        contract.Name
-	exists      bool                // the target has a table of that name
-	found       contract.Inspection // as the table was when it was opened, without the data of its state
+	name        replica.Name
+	exists      bool               // the target has a table of that name
+	found       replica.Inspection // as the table was when it was opened, without the data of its state
 	inspectedAt time.Time
 	storedAt    time.Time // of the task's last step
 
@@ -68,14 +68,14 @@ func (t *storedTable) mayHandOverName() bool {
 // checkMode returns an error if a table that is ours has another mode than the connector.
 func (t *storedTable) checkMode() error {
 	if t.state.Mode != t.cfg.Mode {
-		return &contract.BlockedError{Err: fmt.Errorf("it has the mode %s, which can't become %s. Set the mode back, or rename the table",
+		return &replica.BlockedError{Err: fmt.Errorf("it has the mode %s, which can't become %s. Set the mode back, or rename the table",
 			t.state.Mode, t.cfg.Mode)}
 	}
 	return nil
 }
 
 // begin makes the state that of a table which has yet to be created or adopted.
-func (t *storedTable) begin(topic string, source contract.Name) {
+func (t *storedTable) begin(topic string, source replica.Name) {
 	former := t.state
 	t.state = tablestate.State{
 		Version: tablestate.Version,
@@ -107,17 +107,17 @@ func (t *storedTable) useShape() (err error) {
 }
 
 // stepFunc is a call of the target.
-type stepFunc = func(context.Context, *contract.Step) error
+type stepFunc = func(context.Context, *replica.Step) error
 
 // store runs a step that stores a state.
-func (t *storedTable) store(ctx context.Context, s tablestate.State, step contract.Step, run stepFunc) error {
+func (t *storedTable) store(ctx context.Context, s tablestate.State, step replica.Step, run stepFunc) error {
 	defer t.showIfSlow(&step)()
 
 	data, err := tablestate.Encode(s)
 	if err != nil {
 		return err
 	}
-	step.State, step.IsLoading = contract.State{Revision: t.revision + 1, Data: data}, s.IsApplying()
+	step.State, step.IsLoading = replica.State{Revision: t.revision + 1, Data: data}, s.IsApplying()
 	step.IsAwaited = !s.HasLoad() && (s.Barrier > t.stored.Barrier || t.stored.HasLoad())
 	step.EndsRanges = t.stored.Load != nil && (s.Load == nil || s.Generation != t.stored.Generation)
 
@@ -135,7 +135,7 @@ func (t *storedTable) store(ctx context.Context, s tablestate.State, step contra
 		return err
 	}
 	delete(t.catalog.prefetched, step.Table.Name)
-	if err := run(ctx, &step); err != nil && contract.TransactionOf(ctx) != nil {
+	if err := run(ctx, &step); err != nil && replica.TransactionOf(ctx) != nil {
 		return abort(t.interpret(err))
 	} else if err != nil {
 		return t.interpret(err)
@@ -170,14 +170,14 @@ func (t *storedTable) warnOfEmptied(columns []string) {
 		return
 	}
 
-	t.announce(contract.CodeColumnsEmptied,
+	t.announce(replica.CodeColumnsEmptied,
 		"all rows of table %s were written again, so the columns that the source lacks are now null: %.500s. "+
 			"Fill them again if you need their values", t.name, strings.Join(columns, ", "))
 }
 
 // showIfSlow shows a step as the task's activity if it has not ended soon. A write that takes very long is also shown as a wait,
 // which means that the target does not respond. A step of a load or of a schema change is not, since it may copy the whole table.
-func (t *storedTable) showIfSlow(step *contract.Step) (end func()) {
+func (t *storedTable) showIfSlow(step *replica.Step) (end func()) {
 	const slowAfter, unresponsiveAfter = 3 * time.Second, 5 * time.Minute
 	name := step.Table.Name
 	endWait := func() {}
@@ -198,15 +198,15 @@ func (t *storedTable) showIfSlow(step *contract.Step) (end func()) {
 	}
 }
 
-func (t *storedTable) write(ctx context.Context, s tablestate.State, batches []*contract.Batch) error {
+func (t *storedTable) write(ctx context.Context, s tablestate.State, batches []*replica.Batch) error {
 	ctx, err := t.transactions.forRows(ctx, t, len(batches) > 0)
 	if err != nil {
 		return err
 	}
 
-	call := &contract.Call{Kind: contract.CallWrite, Batches: batches}
-	write := func(ctx context.Context, step *contract.Step) error { return t.target.Write(ctx, step, batches) }
-	alone := func(ctx context.Context, step *contract.Step) error {
+	call := &replica.Call{Kind: replica.CallWrite, Batches: batches}
+	write := func(ctx context.Context, step *replica.Step) error { return t.target.Write(ctx, step, batches) }
+	alone := func(ctx context.Context, step *replica.Step) error {
 		if call.Err != nil {
 			return t.background.ifSlow(t.topic, retryPatience, write)(ctx, step)
 		}
@@ -215,11 +215,11 @@ func (t *storedTable) write(ctx context.Context, s tablestate.State, batches []*
 		}
 		return t.asWrite(len(batches) > 0, write)(ctx, step)
 	}
-	return t.store(ctx, s, contract.Step{Table: t.encoder.Table, MayLeaveOut: t.mayLeaveOut()}, t.calls.grouped(call, alone))
+	return t.store(ctx, s, replica.Step{Table: t.encoder.Table, MayLeaveOut: t.mayLeaveOut()}, t.calls.grouped(call, alone))
 }
 
 // expectsQuickWrite reports whether a write is small, holds up other tables, and goes to a target that is usually quick.
-func (t *storedTable) expectsQuickWrite(batches []*contract.Batch) bool {
+func (t *storedTable) expectsQuickWrite(batches []*replica.Batch) bool {
 	isQuick := t.calls.canGroup() && t.traits.Concurrency > 0
 	return isQuick && t.transactions == nil && t.state.Load == nil && len(batches) > 0 && !isLarge(batches)
 }
@@ -232,7 +232,7 @@ func (t *storedTable) asWrite(hasRows bool, call stepFunc) stepFunc {
 	case t.state.Load != nil:
 		return t.background.ifSlow(t.topic, loadWritePatience, call)
 	}
-	return func(ctx context.Context, step *contract.Step) error {
+	return func(ctx context.Context, step *replica.Step) error {
 		return t.calls.overlapWrite(ctx, func() error { return call(ctx, step) })
 	}
 }
@@ -263,7 +263,7 @@ func (t *storedTable) changeWith(ctx context.Context, next tablestate.State, fro
 		return err
 	}
 
-	step := contract.Step{Table: to.Table}
+	step := replica.Step{Table: to.Table}
 	if !t.exists || t.stages(&next) {
 		step.ExpectedBytes = next.ExpectedBytes
 	}
@@ -360,8 +360,8 @@ func (t *storedTable) newBuilder(b *rowbuffer.Buffer) *rowbuffer.Builder {
 }
 
 // newEncoder returns an encoder for the table, with a name and a shape that it may not have yet.
-func (t *storedTable) newEncoder(name contract.Name, s *shapes.Shape, isStaged bool) (*rowbuffer.Encoder, error) {
-	described := &contract.Table{
+func (t *storedTable) newEncoder(name replica.Name, s *shapes.Shape, isStaged bool) (*rowbuffer.Encoder, error) {
+	described := &replica.Table{
 		Name:       name,
 		Key:        s.Key(),
 		IsStaged:   isStaged,
@@ -387,7 +387,7 @@ func (t *storedTable) checkExistence(ctx context.Context) error {
 	case err != nil:
 		return err
 	case found.Exists != t.exists || found.State.Revision != t.revision:
-		return fmt.Errorf("%w, or somebody has dropped or created it", contract.ErrConflict)
+		return fmt.Errorf("%w, or somebody has dropped or created it", replica.ErrConflict)
 	}
 	return nil
 }
@@ -407,7 +407,7 @@ func (t *storedTable) inheritNames(former *tablestate.State) {
 }
 
 // rename gives the table another name and state. If the target takes both names for the same, only the state changes.
-func (t *storedTable) rename(ctx context.Context, name contract.Name, next tablestate.State) error {
+func (t *storedTable) rename(ctx context.Context, name replica.Name, next tablestate.State) error {
 	to, err := t.newEncoder(name, next.Live, false)
 	if err != nil {
 		return err
@@ -418,8 +418,8 @@ func (t *storedTable) rename(ctx context.Context, name contract.Name, next table
 	}
 
 	if t.catalog.isSameName(name, t.name) {
-		write := func(ctx context.Context, step *contract.Step) error { return t.target.Write(ctx, step, nil) }
-		return t.store(ctx, next, contract.Step{Table: from.Table}, write)
+		write := func(ctx context.Context, step *replica.Step) error { return t.target.Write(ctx, step, nil) }
+		return t.store(ctx, next, replica.Step{Table: from.Table}, write)
 	}
-	return t.store(ctx, next, contract.Step{Table: to.Table, From: from.Table}, t.target.Rename)
+	return t.store(ctx, next, replica.Step{Table: to.Table, From: from.Table}, t.target.Rename)
 }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
@@ -27,7 +27,7 @@ func (ld *loader) chooseLoadStamp(next *tablestate.State) {
 	switch c.Loaded = c.Tick(time.Now()); {
 	case ld.table.exists && !ld.loadsInPlace():
 		c.Loaded += tablestate.Stamp(tablestate.ResyncLead.Microseconds())
-	case next.HasLoaded && next.Mode != contract.Mirror && ld.traits.Stamping == contract.StampsNulls:
+	case next.HasLoaded && next.Mode != replica.Mirror && ld.traits.Stamping == replica.StampsNulls:
 		c.Loaded = 0
 	}
 }
@@ -65,7 +65,7 @@ func (t *storedTable) sweep(ctx context.Context, next tablestate.State, generati
 		return err
 	}
 
-	step := contract.Step{Table: enc.Table}
+	step := replica.Step{Table: enc.Table}
 
 	// The generation 0 stands for a truncation, which concerns all rows and so has no scope.
 	if generation != 0 {
@@ -75,9 +75,9 @@ func (t *storedTable) sweep(ctx context.Context, next tablestate.State, generati
 	}
 	if loaded.HasSyncedAt() {
 		if t.traits.Stamping == 0 {
-			return &contract.BlockedError{Err: errors.New("its plugin can't set _synced_at in deleted rows. Remove synced_at")}
+			return &replica.BlockedError{Err: errors.New("its plugin can't set _synced_at in deleted rows. Remove synced_at")}
 		}
-		if step.Fill, err = enc.FillWith(contract.RoleSyncedAt, t.nextStamp()); err != nil {
+		if step.Fill, err = enc.FillWith(replica.RoleSyncedAt, t.nextStamp()); err != nil {
 			return err
 		}
 		if err := t.storeClock(ctx); err != nil {
@@ -86,7 +86,7 @@ func (t *storedTable) sweep(ctx context.Context, next tablestate.State, generati
 		next.Clock = t.state.Clock
 	}
 
-	sweep := func(ctx context.Context, s *contract.Step) error { return t.target.Sweep(ctx, s, generation) }
+	sweep := func(ctx context.Context, s *replica.Step) error { return t.target.Sweep(ctx, s, generation) }
 	if err = t.store(ctx, next, step, t.asLongStep(sweep)); err == nil {
 		t.state = next
 	}

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 func stateWithSyncedAt() tablestate.State {
-	live := plainParts(contract.Config{Mode: contract.Mirror, HasSyncedAt: true}).designer.Evolve(nil, define("1:a")).Next
-	return tablestate.State{Version: 4, Mode: contract.Mirror, Live: live, Clock: tablestate.Clock{Last: 1_800_000_000_000_009, Loaded: 1}}
+	live := plainParts(replica.Config{Mode: replica.Mirror, HasSyncedAt: true}).designer.Evolve(nil, define("1:a")).Next
+	return tablestate.State{Version: 4, Mode: replica.Mirror, Live: live, Clock: tablestate.Clock{Last: 1_800_000_000_000_009, Loaded: 1}}
 }
 
 func TestAStoredClockDoesNotGoBack(t *testing.T) {

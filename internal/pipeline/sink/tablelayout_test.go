@@ -6,30 +6,30 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
 
 // upperCase is a target that only names columns.
-type upperCase struct{ contract.Target }
+type upperCase struct{ replica.Target }
 
 func (upperCase) ColumnName(source string) string { return strings.ToUpper(source) }
 
-func (upperCase) ColumnType(contract.Column) (string, table.Limits) { return "any", table.Limits{} }
+func (upperCase) ColumnType(replica.Column) (string, table.Limits) { return "any", table.Limits{} }
 
 func partsWithLayouts(t *testing.T, rules string) *parts {
-	layouts, err := contract.NewLayouts(rules, func(f tablestream.LayoutField, _ contract.Column, _ bool) bool {
+	layouts, err := replica.NewLayouts(rules, func(f tablestream.LayoutField, _ replica.Column, _ bool) bool {
 		return f.Transform != tablestream.ByHour
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	target := abilities.Of(upperCase{})
-	return &parts{setup: &setup{designer: shapes.NewDesigner(contract.Config{Mode: contract.Mirror}, target, contract.Traits{Layouts: layouts})}}
+	return &parts{setup: &setup{designer: shapes.NewDesigner(replica.Config{Mode: replica.Mirror}, target, replica.Traits{Layouts: layouts})}}
 }
 
 func TestALayoutFollowsRenamedColumnsAndLeavesOutWhatDoesNotFit(t *testing.T) {
@@ -57,12 +57,12 @@ func TestALayoutFollowsRenamedColumnsAndLeavesOutWhatDoesNotFit(t *testing.T) {
 
 func TestARenamedTableKeepsItsLayoutUnlessItsNewNameHasOne(t *testing.T) {
 	w := partsWithLayouts(t, `[{"match":"orders","sort_by":["a"]},{"match":"sales","sort_by":["b"]},{"match":"*"}]`)
-	name := contract.Name{Table: "orders"}
+	name := replica.Name{Table: "orders"}
 	var s tablestate.State
 	s.ChooseLayout(w.designer, name)
 
 	for _, c := range [][2]string{{"old", "[a]"}, {"older", "[a]"}, {"sales", "[b]"}, {"other", "[b]"}} {
-		s.PassOnLayout(w.designer, &tablestream.Definition{FormerName: name, Name: contract.Name{Table: c[0]}})
+		s.PassOnLayout(w.designer, &tablestream.Definition{FormerName: name, Name: replica.Name{Table: c[0]}})
 		name.Table = c[0]
 		s.ChooseLayout(w.designer, name) // as after a restart
 

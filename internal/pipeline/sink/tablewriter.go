@@ -9,8 +9,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/pace"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
@@ -157,9 +157,9 @@ func (w *tableWriter) writeBuffer(ctx context.Context) error {
 		return err
 	}
 	for _, b := range batches {
-		metric := contract.RowsMetric
-		if b.Op == contract.Delete {
-			metric = contract.DeletesMetric
+		metric := replica.RowsMetric
+		if b.Op == replica.Delete {
+			metric = replica.DeletesMetric
 		}
 		w.task.Meter.Add(w.table.name.String(), metric, int64(len(b.Rows)))
 	}
@@ -239,9 +239,9 @@ func (w *tableWriter) removeRows(ctx context.Context, next tablestate.State) err
 	switch {
 	case err != nil:
 		return err
-	case next.Mode == contract.SoftDelete:
+	case next.Mode == replica.SoftDelete:
 		return w.table.sweep(ctx, next, 0)
-	case contract.TransactionOf(ctx) == nil:
+	case replica.TransactionOf(ctx) == nil:
 		if err := w.table.guard(ctx); err != nil {
 			return err
 		}
@@ -262,7 +262,7 @@ func (w *tableWriter) findRows(ctx context.Context) error {
 	}
 
 	found, err := w.find(ctx, wanted)
-	if err != nil && contract.TransactionOf(ctx) != nil {
+	if err != nil && replica.TransactionOf(ctx) != nil {
 		err = abort(err)
 	}
 	if err != nil {

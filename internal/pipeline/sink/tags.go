@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/calls/tags"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
@@ -60,7 +60,7 @@ func (s tagSession) find(ctx context.Context, r tags.Request) (tags.Tables, erro
 		return tags.Tables{}, err
 	}
 
-	return s.filter(names, func(name contract.Name) (bool, error) {
+	return s.filter(names, func(name replica.Name) (bool, error) {
 		moments, err := s.target.Tagger.Tags(ctx, name)
 		_, hasTag := moments[r.Tag]
 		return hasTag, err
@@ -73,9 +73,9 @@ func (s tagSession) set(ctx context.Context, r tags.Request) (tags.Tables, error
 		return tags.Tables{Names: missing}, err
 	}
 
-	tag := contract.Tag{Name: r.Tag, Moment: r.Moment, Keep: time.Duration(r.KeepMillis) * time.Millisecond}
-	result, err := s.filter(names, func(name contract.Name) (lacksVersion bool, err error) {
-		if err = s.target.Tagger.SetTag(ctx, name, tag); errors.Is(err, contract.ErrNoVersion) {
+	tag := replica.Tag{Name: r.Tag, Moment: r.Moment, Keep: time.Duration(r.KeepMillis) * time.Millisecond}
+	result, err := s.filter(names, func(name replica.Name) (lacksVersion bool, err error) {
+		if err = s.target.Tagger.SetTag(ctx, name, tag); errors.Is(err, replica.ErrNoVersion) {
 			return true, nil
 		}
 		return false, err
@@ -88,7 +88,7 @@ func (s tagSession) set(ctx context.Context, r tags.Request) (tags.Tables, error
 }
 
 func (s tagSession) remove(ctx context.Context, r tags.Request) (tags.Tables, error) {
-	var names []contract.Name
+	var names []replica.Name
 	for _, table := range r.Tables {
 		found, err := s.catalog.findWithArchives(ctx, table.Topic, table.Name)
 		if err != nil {
@@ -99,7 +99,7 @@ func (s tagSession) remove(ctx context.Context, r tags.Request) (tags.Tables, er
 		}
 	}
 
-	return s.filter(names, func(name contract.Name) (bool, error) {
+	return s.filter(names, func(name replica.Name) (bool, error) {
 		moments, err := s.target.Tagger.Tags(ctx, name)
 		if moment, hasTag := moments[r.Tag]; !hasTag || r.Moment != "" && moment != r.Moment {
 			return false, err
@@ -109,7 +109,7 @@ func (s tagSession) remove(ctx context.Context, r tags.Request) (tags.Tables, er
 }
 
 // namesOf returns the names of some tables in the target, and the source's names of those that it lacks.
-func (s tagSession) namesOf(ctx context.Context, tables []tags.Table) (names []contract.Name, missing []string, _ error) {
+func (s tagSession) namesOf(ctx context.Context, tables []tags.Table) (names []replica.Name, missing []string, _ error) {
 	for _, table := range tables {
 		switch t, err := s.catalog.findOurs(ctx, table.Topic, table.Name); {
 		case err != nil:
@@ -124,7 +124,7 @@ func (s tagSession) namesOf(ctx context.Context, tables []tags.Table) (names []c
 }
 
 // filter calls a function for several tables at once, and returns those for which it reports true.
-func (s tagSession) filter(names []contract.Name, do func(contract.Name) (bool, error)) (result tags.Tables, _ error) {
+func (s tagSession) filter(names []replica.Name, do func(replica.Name) (bool, error)) (result tags.Tables, _ error) {
 	var mu sync.Mutex
 	var group errgroup.Group
 	group.SetLimit(max(s.traits.Concurrency, 1))

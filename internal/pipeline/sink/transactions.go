@@ -8,8 +8,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
@@ -49,7 +49,7 @@ type transactions struct {
 	openedAt time.Time
 
 	dispatcher *dispatcher
-	transactor contract.Transactor
+	transactor replica.Transactor
 	queues     queueSet
 	resyncs    wayBackResyncs
 
@@ -63,7 +63,7 @@ type transactions struct {
 	due          time.Time // when the members should be committed
 	hold         *table.Hold
 
-	open         contract.Transaction // nil unless members were written
+	open         replica.Transaction // nil unless members were written
 	isCommitting bool
 }
 

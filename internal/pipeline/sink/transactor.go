@@ -3,7 +3,7 @@ package sink
 import (
 	"context"
 
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 )
 
 // forRows returns the context for a step that changes rows or only stores a state. x may be nil.
@@ -22,7 +22,7 @@ func (x *transactions) forRows(ctx context.Context, t *storedTable, hasRows bool
 func (x *transactions) forDefinition(ctx context.Context, t *storedTable) (context.Context, error) {
 	q := x.memberFor(t)
 	switch {
-	case q == nil || x.open == nil || contract.TransactionOf(ctx) != nil:
+	case q == nil || x.open == nil || replica.TransactionOf(ctx) != nil:
 		return ctx, nil
 	case x.traits.HasAtomicDDL:
 		return x.enter(ctx, q)
@@ -60,7 +60,7 @@ func (x *transactions) enter(ctx context.Context, q *queue) (context.Context, er
 	}
 
 	q.isWritten = true
-	return contract.WithTransaction(ctx, x.open), nil
+	return replica.WithTransaction(ctx, x.open), nil
 }
 
 // commitWrites commits the target's transaction, if one is open. After an error, the caller has to call rollBack.
@@ -90,5 +90,5 @@ func (x *transactions) withOpen(ctx context.Context) context.Context {
 	if x == nil || x.open == nil || !x.traits.HasAtomicDDL {
 		return ctx
 	}
-	return contract.WithTransaction(ctx, x.open)
+	return replica.WithTransaction(ctx, x.open)
 }

@@ -12,10 +12,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 const (
@@ -36,9 +36,9 @@ func survivesScan(t *table.Type) bool {
 // order, and there may be billions. So the rows go into buckets by the hashes of their keys. The buckets wait in a temporary
 // file, and one at a time is read into memory.
 type vanishedKeySearch struct {
-	Table      *contract.Table
+	Table      *replica.Table
 	Definition *tablestream.Definition
-	Scope      *contract.Scope
+	Scope      *replica.Scope
 
 	LoadedAfter int64 // the last _row_number before the load
 	LastID      int64 // later rows are left from an interrupted write, and will be overwritten
@@ -62,9 +62,9 @@ type eventBucket struct {
 }
 
 // Scan reads the rows in the scope.
-func (s *vanishedKeySearch) Scan(ctx context.Context, target contract.ScopeScanner) error {
+func (s *vanishedKeySearch) Scan(ctx context.Context, target replica.ScopeScanner) error {
 	const idAt, opAt = 0, 1
-	read := []contract.Column{idAt: *s.Table.ColumnWith(contract.RoleID), opAt: *s.Table.ColumnWith(contract.RoleOp)}
+	read := []replica.Column{idAt: *s.Table.ColumnWith(replica.RoleID), opAt: *s.Table.ColumnWith(replica.RoleOp)}
 	var keyAt []int
 	for _, i := range s.Definition.Key {
 		keyAt, read = append(keyAt, len(read)), append(read, s.Table.Columns[i])
@@ -125,7 +125,7 @@ func (s *vanishedKeySearch) EachKey(emit func(key []byte) error) error {
 		for _, tuple := range slices.Sorted(maps.Keys(last)) {
 			key, isValid := tablescan.EncodeKey(s.Definition, tuple)
 			if !isValid {
-				return fmt.Errorf("%w: one of its keys can't be written again", contract.ErrNeedsLoad)
+				return fmt.Errorf("%w: one of its keys can't be written again", replica.ErrNeedsLoad)
 			}
 			if err := emit(key); err != nil {
 				return err

@@ -9,16 +9,16 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // longHistory has three rows for each of so many keys: a read, then a delete for every other key, and a new read for every third.
 type longHistory int
 
 func (keys longHistory) ScanScope(
-	_ context.Context, _ *contract.Table, _ []contract.Column, _ *contract.Scope, emit func(*tablescan.Row) error,
+	_ context.Context, _ *replica.Table, _ []replica.Column, _ *replica.Scope, emit func(*tablescan.Row) error,
 ) (err error) {
 	var row tablescan.Row
 	for id := 3*int(keys) - 1; id > 0 && err == nil; id-- {
@@ -36,12 +36,12 @@ func (keys longHistory) ScanScope(
 func TestVanishedKeysAreFoundBeyondWhatMemoryHolds(t *testing.T) {
 	const keys = 180_000
 	search := &vanishedKeySearch{
-		Table: &contract.Table{Columns: []contract.Column{{}, {Role: contract.RoleID}, {Role: contract.RoleOp}}},
+		Table: &replica.Table{Columns: []replica.Column{{}, {Role: replica.RoleID}, {Role: replica.RoleOp}}},
 		Definition: &tablestream.Definition{
 			Columns: []tablestream.Column{{Schema: tablestream.Schema{Schema: connectapi.Int64Schema}}},
 			Key:     []int{0},
 		},
-		Scope:       &contract.Scope{Column: -1},
+		Scope:       &replica.Scope{Column: -1},
 		LoadedAfter: 2*keys - 1,
 		LastID:      3 * keys,
 	}

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
@@ -50,7 +50,7 @@ func (w *tableWriter) noteDamage(ctx context.Context, cause error) error {
 	// The request to rewind is ignored, since the returned error makes the records come again anyway.
 	_ = w.abandonRanges("")
 	w.table.noteGap(fmt.Sprintf("%.1000s", cause))
-	w.table.state.MayCompare = w.table.state.MayCompare && errors.Is(cause, contract.ErrMayLackChanges)
+	w.table.state.MayCompare = w.table.state.MayCompare && errors.Is(cause, replica.ErrMayLackChanges)
 	if err := w.table.write(ctx, w.table.state, nil); err != nil {
 		return holdChanges(err)
 	}
@@ -95,7 +95,7 @@ type waitingDecisions struct {
 	exclusions *streamspec.Hiding // hiding without its masks
 }
 
-func readWaitingDecisions(cfg contract.Config) (decided waitingDecisions, err error) {
+func readWaitingDecisions(cfg replica.Config) (decided waitingDecisions, err error) {
 	read := func(key, text string, into any) {
 		if text == "" || err != nil {
 			return
@@ -163,7 +163,7 @@ func (w *tableWriter) hideColumns(r *streamformat.Record) (canTake bool, err err
 	w.table.awaitLoad(func() { w.table.state.NeedLoad(cause) })
 	w.table.state.Feed.IsIntact = false
 
-	if w.table.state.Mode == contract.SoftDelete && r.Kind == streamformat.Changes && hasKeyAmong(r.Definition, w.hidden) {
+	if w.table.state.Mode == replica.SoftDelete && r.Kind == streamformat.Changes && hasKeyAmong(r.Definition, w.hidden) {
 		w.table.noteGap("its rules now hide the key of its waiting changes")
 		return false, nil
 	}

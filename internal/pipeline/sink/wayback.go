@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
@@ -17,12 +17,12 @@ import (
 // the cutover tells it to, since nothing else could know that the tables are equal.
 //
 // A table of the way back may be the only good copy of its rows. So it never asks for a load, but shows as paused until a user
-// does. It is a prepared table that gets no further columns, not even those with a [contract.Role]. If it has no key, its rows
-// are deleted with [contract.DeleteEqual].
+// does. It is a prepared table that gets no further columns, not even those with a [replica.Role]. If it has no key, its rows
+// are deleted with [replica.DeleteEqual].
 
 // attacher returns the target if it is attaching tables, and otherwise nil.
-func (c *catalog) attacher() contract.Attacher {
-	if a := c.target.Attacher; a != nil && a.IsAttaching() && c.cfg.Mode == contract.Mirror {
+func (c *catalog) attacher() replica.Attacher {
+	if a := c.target.Attacher; a != nil && a.IsAttaching() && c.cfg.Mode == replica.Mirror {
 		return a
 	}
 	return nil
@@ -34,7 +34,7 @@ func (t *storedTable) mayAttach() bool {
 }
 
 // beginWayBack initializes the state of a table that is about to be attached.
-func (t *storedTable) beginWayBack(topic string, source contract.Name) {
+func (t *storedTable) beginWayBack(topic string, source replica.Name) {
 	t.begin(topic, source)
 	t.state.IsPrepared, t.state.IsWayBack = true, true
 	t.stored = t.state
@@ -51,7 +51,7 @@ func (sc *schemaChanger) attach(ctx context.Context, r *streamformat.Record) err
 	next := sc.table.state
 	next.SkipLoad(r)
 	next.Live = sc.designer.Evolve(nil, r.Definition).Next
-	return sc.table.change(ctx, next, nil, func(ctx context.Context, s *contract.Step) error {
+	return sc.table.change(ctx, next, nil, func(ctx context.Context, s *replica.Step) error {
 		if err := attacher.CheckFallback(ctx, s.Table); err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ func (sc *schemaChanger) attach(ctx context.Context, r *streamformat.Record) err
 }
 
 // withholdLoad turns the status of a table of the way back that needs a load into a pause.
-func (t *replica) withholdLoad(status *connectapi.TableStatus) {
+func (t *tableReplica) withholdLoad(status *connectapi.TableStatus) {
 	if !t.table.state.IsWayBack || !status.NeedsLoad {
 		return
 	}
@@ -98,9 +98,9 @@ func (t *storedTable) stopsForLoad() bool {
 func (t *storedTable) checkInStep(r *streamformat.Record) error {
 	switch s := &t.state; {
 	case s.Phase() == follow.AwaitingLoad:
-		return &contract.BlockedError{Err: needsResyncError{s.Cause}}
+		return &replica.BlockedError{Err: needsResyncError{s.Cause}}
 	case r.Kind == streamformat.Invalid && r.Definition.Epoch == s.Current().Epoch:
-		return &contract.BlockedError{Err: needsResyncError{r.Reason}}
+		return &replica.BlockedError{Err: needsResyncError{r.Reason}}
 	}
 	return nil
 }
@@ -113,7 +113,7 @@ func (sc *schemaChanger) postponeRenames(next *tablestate.State) {
 		sc.designer.ResetNames(next.Live)
 	}
 
-	renames, reusesName := findRenames(&contract.Step{From: old.Table(), Table: next.Live.Table()})
+	renames, reusesName := findRenames(&replica.Step{From: old.Table(), Table: next.Live.Table()})
 	wouldCommit := !sc.traits.HasAtomicDDL && sc.transactions.hasWritten(sc.table)
 	if next.HasOldNames = next.IsWayBack && wouldCommit && renames && !reusesName; next.HasOldNames {
 		next.Live.KeepNamesOf(old)

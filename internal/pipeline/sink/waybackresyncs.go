@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -125,7 +125,7 @@ func (x *transactions) reviewStage(q *queue, t *storedTable) {
 }
 
 // admitToLoad lets a table in the stage resyncLoading take a record, which must not reach the old table.
-func (x *transactions) admitToLoad(q *queue, t *replica) error {
+func (x *transactions) admitToLoad(q *queue, t *tableReplica) error {
 	if len(x.members) > 0 {
 		return errDeferred
 	}
@@ -168,7 +168,7 @@ func (ld *loader) leaveSwapToCommit(ctx context.Context) error {
 		next.Live = next.Staged
 		return ld.table.change(ctx, next, ld.table.state.Live, preparer.PrepareSwap)
 	}
-	return ld.table.change(ctx, next, nil, func(ctx context.Context, s *contract.Step) error { return ld.target.Write(ctx, s, nil) })
+	return ld.table.change(ctx, next, nil, func(ctx context.Context, s *replica.Step) error { return ld.target.Write(ctx, s, nil) })
 }
 
 // swapStaged swaps the staging tables of the members in, within the target's transaction. It returns the table of an error.
@@ -196,7 +196,7 @@ func (x *transactions) swapStaged(ctx context.Context) (failed *topic, _ error) 
 }
 
 // endResync is called when the swap of a table is committed.
-func (x *transactions) endResync(ctx context.Context, q *queue, name contract.Name) {
+func (x *transactions) endResync(ctx context.Context, q *queue, name replica.Name) {
 	x.setStage(q, noResync)
 	if preparer := x.target.SwapPreparer; preparer != nil {
 		if err := preparer.CleanUpSwap(ctx, name); err != nil {

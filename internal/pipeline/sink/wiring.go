@@ -5,9 +5,9 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/merged"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/wave"
@@ -15,10 +15,10 @@ import (
 
 // setup has the settings of a task or a session, and describes its target. Its fields do not change after newParts.
 type setup struct {
-	cfg      contract.Config
+	cfg      replica.Config
 	target   *abilities.Target
 	shared   *merged.Target // the same target if several servers share its tables, or else nil
-	traits   contract.Traits
+	traits   replica.Traits
 	designer *shapes.Designer
 }
 
@@ -48,8 +48,8 @@ type parts struct {
 	transactions *transactions // nil unless the task keeps transactions whole
 }
 
-func newParts(cfg contract.Config, target *abilities.Target) *parts {
-	cfg.Mode = cmp.Or(cfg.Mode, contract.Mirror)
+func newParts(cfg replica.Config, target *abilities.Target) *parts {
+	cfg.Mode = cmp.Or(cfg.Mode, replica.Mirror)
 	var shared *merged.Target
 	if len(cfg.Servers) > 0 {
 		shared = merged.New(cfg, target)
@@ -106,7 +106,7 @@ func (p *parts) startTask(task *table.Task, waiting waitingDecisions) *dispatche
 }
 
 // startTransactions makes a task keep transactions whole. No table may be open yet.
-func (p *parts) startTransactions(d *dispatcher, transactor contract.Transactor) *transactions {
+func (p *parts) startTransactions(d *dispatcher, transactor replica.Transactor) *transactions {
 	p.transactions = &transactions{
 		setup:      p.setup,
 		catalog:    p.catalog,
@@ -149,7 +149,7 @@ func (p *parts) newSession() *scanSession {
 	}
 }
 
-func (p *parts) newTable(name contract.Name) *storedTable {
+func (p *parts) newTable(name replica.Name) *storedTable {
 	return &storedTable{
 		setup:        p.setup,
 		catalog:      p.catalog,
@@ -162,8 +162,8 @@ func (p *parts) newTable(name contract.Name) *storedTable {
 	}
 }
 
-func (p *parts) newReplica(stored *storedTable) *replica {
-	r := &replica{
+func (p *parts) newReplica(stored *storedTable) *tableReplica {
+	r := &tableReplica{
 		setup:        p.setup,
 		catalog:      p.catalog,
 		status:       p.status,

@@ -163,7 +163,7 @@ var sdkBelowEngines = []string{
 // sdkAboveEngines lists the packages of the SDK that are built on an engine, by that engine.
 var sdkAboveEngines = map[string][]string{
 	"internal/pipeline/source": {"connect-api/cdc", "connect-api/tablesource"},
-	"internal/pipeline/sink":   {"connect-api/replica", "connect-api/tabletarget"},
+	"internal/pipeline/sink":   {"connect-api/replica/replicasink", "connect-api/replica/replicatest", "connect-api/tabletarget"},
 }
 
 // outside lists folders that belong to no layer and may import anything.
@@ -222,6 +222,7 @@ func TestTheEnginesLieBetweenTwoPartsOfTheSDK(t *testing.T) {
 			users, isOfEngine := sdkAboveEngines[engine]
 
 			switch {
+			case isIn(from, "internal/pipeline/sink") && to == "connect-api/replica": // it declares what a target implements
 			case isIn(from, "internal/pipeline/source", "internal/pipeline/sink") && isIn(to, "connect-api") && !slices.Contains(sdkBelowEngines, to):
 				t.Errorf("%s imports %s, which is not below the engines", from, to)
 			case slices.Contains(sdkBelowEngines, from) && isIn(to, "internal/pipeline"):

@@ -19,7 +19,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqldb"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/test/golden"
@@ -542,7 +541,7 @@ func (s *script) wholeTransactions() {
 	inTransaction := func(step string, run func(context.Context) error) {
 		tx, err := s.target.Begin(s.ctx)
 		must(s.t, err)
-		must(s.t, run(contract.WithTransaction(s.ctx, tx)))
+		must(s.t, run(replica.WithTransaction(s.ctx, tx)))
 		s.do(step, tx.Commit(s.ctx))
 	}
 
@@ -681,7 +680,7 @@ func (s *script) wayBack() {
 	step = s.change(altered, altered)
 	tx, err := s.target.Begin(s.ctx)
 	must(s.t, err)
-	must(s.t, s.target.Swap(contract.WithTransaction(s.ctx, tx), step))
+	must(s.t, s.target.Swap(replica.WithTransaction(s.ctx, tx), step))
 	s.do("swap in a shared transaction", tx.Commit(s.ctx))
 	s.do("clean up", s.target.CleanUpSwap(s.ctx, t.Name))
 }

@@ -7,6 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
+	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/sql/internal/batches"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqldb"
@@ -25,7 +26,7 @@ type Target struct {
 	*store.Transactor
 	*cutover.Finisher
 	*rowwriter.Writer
-	replica.Furnisher // the methods of Full that package replica calls
+	replica.Furnisher // the methods of Full that the engine calls
 	dialect.Direct
 
 	upsertKey []string
@@ -103,9 +104,9 @@ func OpenSession(cfg Config) (connectapi.Scanner, error) {
 		return nil, err
 	}
 	if target.AddsRows() {
-		return replica.NewSession(cfg.Replica, newAppender(target, sessionTarget{target})), nil
+		return replicasink.NewSession(cfg.Replica, newAppender(target, sessionTarget{target})), nil
 	}
-	return replica.NewSession(cfg.Replica, sessionTarget{target}), nil
+	return replicasink.NewSession(cfg.Replica, sessionTarget{target}), nil
 }
 
 // Validate checks a configuration against its database, and changes nothing there.

@@ -12,9 +12,9 @@ import (
 func TestEachOptionalInterfaceHasAField(t *testing.T) {
 	notOfTargets := []string{"ColumnWriter", "NativeWriter", "RangeWriter", "Spool", "Transaction"}
 	declaration := regexp.MustCompile(`(?m)^type ([A-Z]\w*) interface`)
-	files, err := filepath.Glob("../contract/*.go")
+	files, err := filepath.Glob("../../../../connect-api/replica/*.go")
 	if err != nil || len(files) == 0 {
-		t.Fatalf("found no files of package contract: %v", err)
+		t.Fatalf("found no files of package replica: %v", err)
 	}
 
 	for _, file := range append(files, "abilities.go") {

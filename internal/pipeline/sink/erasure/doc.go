@@ -2,7 +2,7 @@
 //
 // [Table.Expire] selects rows by their age (expire.go), and [Table.Forget] by their keys (forget.go, matcher.go). Both
 // scan the table, and then pass their selection to the same removal (table.go). That deletes by key in a
-// contract.Remover, and rewrites files in a contract.Rewriter. Nothing is stored in between, so after a crash they
+// replica.Remover, and rewrites files in a replica.Rewriter. Nothing is stored in between, so after a crash they
 // simply run again.
 //
 // # Invariants

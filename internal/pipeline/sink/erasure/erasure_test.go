@@ -13,17 +13,17 @@ import (
 	"unique"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
 // history is a target with one table, whose columns are id, a and b. A null has no entry in a row.
 type history struct {
-	contract.Scanner
+	replica.Scanner
 	rows   []map[string]string
 	hasKey bool
 	crash  func() bool // is asked before each row is removed; may be nil
@@ -52,7 +52,7 @@ func (h *history) table() *Table {
 	for i, name := range []string{"id", "a", "b", "row_number", "op", "ts", "unavailable"} {
 		c := shapes.Column{ID: i, Name: name, Source: name, Schema: tablestream.Schema{Schema: connectapi.StringSchema}}
 		if c.FormerNames = []string{"old_" + name}; i > 2 {
-			c.Role = contract.Role(name)
+			c.Role = replica.Role(name)
 		}
 		shape.Columns = append(shape.Columns, c)
 	}
@@ -60,13 +60,13 @@ func (h *history) table() *Table {
 		shape.SourceKey = []int{0}
 	}
 
-	t := &Table{Table: shape.Table(), Target: abilities.Of(h), Shape: shape, Mode: contract.History, LastNumber: 1000}
+	t := &Table{Table: shape.Table(), Target: abilities.Of(h), Shape: shape, Mode: replica.History, LastNumber: 1000}
 	t.Key = shape.Key()
 	return t
 }
 
 func (h *history) Scan(
-	_ context.Context, _ *contract.Table, columns []contract.Column, _ *tablescan.Filter, emit func(*tablescan.Row) error,
+	_ context.Context, _ *replica.Table, columns []replica.Column, _ *tablescan.Filter, emit func(*tablescan.Row) error,
 ) error {
 	for _, stored := range slices.Backward(h.rows) { // the worst order for a removal that is interrupted
 		var row tablescan.Row
@@ -84,7 +84,7 @@ func (h *history) Scan(
 	return nil
 }
 
-func (h *history) RemoveRows(_ context.Context, r *contract.Removal) error {
+func (h *history) RemoveRows(_ context.Context, r *replica.Removal) error {
 	for _, key := range r.Keys.Rows {
 		if h.crash != nil && h.crash() {
 			return errCrash

@@ -11,16 +11,16 @@ import (
 	"time"
 	"unique"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
 // Expire removes the rows that were deleted or replaced before a time, and returns their number.
 func (t *Table) Expire(ctx context.Context, before time.Time) (int64, error) {
 	choose := t.chooseDeleted
-	if t.Mode == contract.History {
+	if t.Mode == replica.History {
 		choose = t.chooseReplaced
 	}
 
@@ -44,12 +44,12 @@ func isBefore(text []byte, limit time.Time) bool {
 
 // chooseDeleted selects the rows of the mode soft_delete that were marked before a time.
 func (t *Table) chooseDeleted(ctx context.Context, before time.Time) (isExpired predicate, count int64, err error) {
-	if t.ColumnWith(contract.RoleSyncedAt) == nil {
+	if t.ColumnWith(replica.RoleSyncedAt) == nil {
 		return nil, 0, errors.New("it has no column _synced_at, so the age of its rows is not known. " +
 			"If it is an archive, rename or drop it")
 	}
 
-	mark, syncedAt, isOwn := t.useRole(contract.RoleDeleted), t.useRole(contract.RoleSyncedAt), t.ownRows()
+	mark, syncedAt, isOwn := t.useRole(replica.RoleDeleted), t.useRole(replica.RoleSyncedAt), t.ownRows()
 	isExpired = func(row *tablescan.Row) bool {
 		return isOwn(row) && isTrue(row.Text(mark)) && isBefore(row.Text(syncedAt), before)
 	}
@@ -90,7 +90,7 @@ type oldPart struct {
 }
 
 func (t *Table) findOldPart(ctx context.Context, before time.Time) (oldPart, error) {
-	op, at := t.useRole(contract.RoleOp), t.useRole(contract.RoleTime)
+	op, at := t.useRole(replica.RoleOp), t.useRole(replica.RoleTime)
 	old, last := oldPart{end: math.MaxInt64}, int64(0)
 	var truncations []int64
 	err := t.scan(ctx, func(row *tablescan.Row) {
@@ -152,7 +152,7 @@ var keySeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 func (t *Table) readEvents(
 	ctx context.Context, old oldPart, expired numberSet, isWanted func(hash uint64) bool,
 ) ([]event, error) {
-	op, unavailable, identity := t.useRole(contract.RoleOp), t.useRole(contract.RoleUnavailable), t.useAll(t.Shape.SourceKey)
+	op, unavailable, identity := t.useRole(replica.RoleOp), t.useRole(replica.RoleUnavailable), t.useAll(t.Shape.SourceKey)
 	hasKey := len(identity) > 0
 	for i := 0; !hasKey && i < len(t.Shape.SourceColumns()); i++ {
 		if !slices.Contains(t.Lacked, i) {

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // keySearch is what scans of a table have found of some keys.
@@ -32,7 +32,7 @@ func (t *Table) Survey(ctx context.Context, place erasures.Place) (erasures.Find
 		return erasures.Finding{}, err
 	}
 
-	var traces contract.Traces
+	var traces replica.Traces
 	if lake := t.Target.Rewriter; lake != nil {
 		traces, err = lake.FindTraces(ctx, s.traceSelection())
 	}
@@ -82,17 +82,17 @@ func (t *Table) search(ctx context.Context, place erasures.Place) (_ *keySearch,
 		}
 		s.matchers = append(s.matchers, m)
 	}
-	if t.Mode == contract.History {
-		s.op = t.useRole(contract.RoleOp)
+	if t.Mode == replica.History {
+		s.op = t.useRole(replica.RoleOp)
 	} else if t.filter, err = s.lookup(); err != nil {
 		return nil, err
 	}
 
 	switch {
-	case t.IsArchived || t.Mode == contract.Mirror:
+	case t.IsArchived || t.Mode == replica.Mirror:
 		s.hasEnded = func(*tablescan.Row, relation) bool { return t.IsArchived }
-	case t.Mode == contract.SoftDelete:
-		mark := t.useRole(contract.RoleDeleted)
+	case t.Mode == replica.SoftDelete:
+		mark := t.useRole(replica.RoleDeleted)
 		s.hasEnded = func(row *tablescan.Row, _ relation) bool { return isTrue(row.Text(mark)) }
 	default:
 		if err := s.findEnds(ctx); err != nil {
@@ -132,7 +132,7 @@ func (s *keySearch) lookup() (*tablescan.Filter, error) {
 
 		// Past rows may have a text in another spelling, or from before a rule hashed it. A lookup would miss them.
 		column := s.scanned[m.positions[f.Name][0]]
-		if (column.Type.Kind == table.String || len(m.hashed) > 0) && s.Mode != contract.Mirror {
+		if (column.Type.Kind == table.String || len(m.hashed) > 0) && s.Mode != replica.Mirror {
 			return nil, nil
 		}
 		match.Columns = append(match.Columns, column.Name)
@@ -167,7 +167,7 @@ func (s *keySearch) unseenKeys() (numbers []int) {
 }
 
 // traceSelection selects all rows of a lake that may have values of the keys.
-func (s *keySearch) traceSelection() *contract.Selection {
+func (s *keySearch) traceSelection() *replica.Selection {
 	selection := s.selection(s.isRelated, s.isTrace)
 	if len(s.matchers) != 1 || len(s.matchers[0].Path) > 0 || len(s.place.Keyless) > 0 || s.place.SecretID != "" {
 		// Rows with other keys can have traces of these keys too, so the selection is not narrowed to the keys' values.
@@ -187,7 +187,7 @@ func (s *keySearch) traceSelection() *contract.Selection {
 }
 
 // isStoredAsGiven reports whether the canonical texts of a column can be compared with the bounds of its files.
-func isStoredAsGiven(c contract.Column) bool {
+func isStoredAsGiven(c replica.Column) bool {
 	kinds := []table.Kind{table.Int8, table.Int16, table.Int32, table.Int64, table.String}
 	return c.NormalForm == "" && slices.Contains(kinds, c.Type.Kind)
 }
@@ -228,7 +228,7 @@ func (s *keySearch) findEnds(ctx context.Context) error {
 }
 
 func (s *keySearch) relationOf(row *tablescan.Row) (r relation) {
-	if s.Mode == contract.History && string(row.Text(s.op)) == opTruncate {
+	if s.Mode == replica.History && string(row.Text(s.op)) == opTruncate {
 		return unrelated
 	}
 	for _, m := range s.matchers {
@@ -247,11 +247,11 @@ func (s *keySearch) isPast(row *tablescan.Row) bool {
 // isTrace reports whether a dead row may have had values of the keys. No reader of the table needs such a row, so a
 // doubt is enough. That would not help a history, whose doubtful rows are not dead.
 func (s *keySearch) isTrace(row *tablescan.Row) bool {
-	return s.relationOf(row) >= unknown || len(s.place.Keyless) > 0 && s.Mode != contract.History
+	return s.relationOf(row) >= unknown || len(s.place.Keyless) > 0 && s.Mode != replica.History
 }
 
 // problem returns why the table may keep values of the keys, or "".
-func (s *keySearch) problem(traces contract.Traces) string {
+func (s *keySearch) problem(traces replica.Traces) string {
 	switch {
 	case s.current > 0:
 		return fmt.Sprintf("%d of its current rows have the keys. Unless the source has got them again, resync the table",
@@ -260,7 +260,7 @@ func (s *keySearch) problem(traces contract.Traces) string {
 		return errCannotRemove.Error()
 	case s.Shape.SecretID != s.place.SecretID && s.place.SecretID != "":
 		return "its keys were not hashed with the present secret, so the rows can't be found. Delete them yourself"
-	case len(s.place.Keyless) > 0 && s.Mode != contract.Mirror:
+	case len(s.place.Keyless) > 0 && s.Mode != replica.Mirror:
 		return fmt.Sprintf("its past documents embed rows without their key in %s, so those can't be found. Remove them with keep",
 			strings.Join(s.place.Keyless, " and "))
 	case s.unknown > 0:

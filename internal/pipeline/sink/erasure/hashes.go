@@ -9,10 +9,10 @@ import (
 	"regexp"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
@@ -60,7 +60,7 @@ func (t *Table) ReadHashes(ctx context.Context, from ClearColumn, into int, secr
 // secret, so a reader could test guesses of the value against it. The caller must close the patches.
 func (t *Table) ReadRowHashes(ctx context.Context, c ClearColumn) (*Patches, error) {
 	at, hasClearOriginal, blank := t.use(c.Index), t.withClearOriginal(c), bytes.Repeat([]byte("0"), 32)
-	return t.readPatches(ctx, t.indexOf(contract.RoleHash), func(row *tablescan.Row) ([]byte, bool) {
+	return t.readPatches(ctx, t.indexOf(replica.RoleHash), func(row *tablescan.Row) ([]byte, bool) {
 		return blank, c.isClear(row.Text(at)) || hasClearOriginal(row)
 	})
 }

@@ -5,9 +5,9 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/originals"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
@@ -32,7 +32,7 @@ func (t *Table) withClearOriginal(c ClearColumn) predicate {
 		return func(*tablescan.Row) bool { return false }
 	}
 
-	at := t.useRole(contract.RoleOriginals)
+	at := t.useRole(replica.RoleOriginals)
 	return func(row *tablescan.Row) bool {
 		_, names := c.clearOriginals(row.Text(at))
 		return names != nil
@@ -43,9 +43,9 @@ func (t *Table) withClearOriginal(c ClearColumn) predicate {
 // secret, they remove those values. The caller must close them.
 func (t *Table) ReadMaskedOriginals(ctx context.Context, c ClearColumn, secret []byte) (*Patches, error) {
 	c.HasHashes = secret != nil // an earlier attempt may have hashed some
-	at, mac := t.useRole(contract.RoleOriginals), hmac.New(sha256.New, secret)
+	at, mac := t.useRole(replica.RoleOriginals), hmac.New(sha256.New, secret)
 
-	return t.readPatches(ctx, t.indexOf(contract.RoleOriginals), func(row *tablescan.Row) ([]byte, bool) {
+	return t.readPatches(ctx, t.indexOf(replica.RoleOriginals), func(row *tablescan.Row) ([]byte, bool) {
 		texts, names := c.clearOriginals(row.Text(at))
 		for _, name := range names {
 			if secret == nil {

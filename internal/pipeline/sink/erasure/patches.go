@@ -10,8 +10,8 @@ import (
 	"os"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // Patches holds the new values that some rows of a table get in one column. They wait in a temporary file, since not every target
@@ -19,7 +19,7 @@ import (
 type Patches struct {
 	file  *os.File
 	in    *bufio.Reader
-	batch contract.Batch
+	batch replica.Batch
 }
 
 // patchFunc returns the text that a scanned row gets, or nil for null, and reports whether the row needs it.
@@ -69,8 +69,8 @@ func (t *Table) readPatches(ctx context.Context, into int, patchOf patchFunc) (_
 }
 
 // emptyPatch returns an empty batch that sets a column which follows the key.
-func (t *Table) emptyPatch(column int) (b contract.Batch, err error) {
-	b = contract.Batch{Op: contract.Patch, Columns: append(t.scanned[:len(t.Key):len(t.Key)], t.Columns[column])}
+func (t *Table) emptyPatch(column int) (b replica.Batch, err error) {
+	b = replica.Batch{Op: replica.Patch, Columns: append(t.scanned[:len(t.Key):len(t.Key)], t.Columns[column])}
 	schema := connectapi.NewStruct("")
 	for _, c := range b.Columns {
 		schema.Field(c.Name, c.Type.Schema)
@@ -80,7 +80,7 @@ func (t *Table) emptyPatch(column int) (b contract.Batch, err error) {
 }
 
 // Next returns the next patches, with about some bytes, or nil after the last ones.
-func (p *Patches) Next(maxBytes int) (*contract.Batch, error) {
+func (p *Patches) Next(maxBytes int) (*replica.Batch, error) {
 	b := p.batch
 	for size := 0; size < maxBytes; {
 		length, err := binary.ReadUvarint(p.in)

@@ -8,20 +8,20 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // Table is a replica or an archive. It serves one call.
 type Table struct {
-	*contract.Table
+	*replica.Table
 	Target     *abilities.Target // must be a Scanner
 	Shape      *shapes.Shape
 	Casts      []*columntypes.Cast // for each column of the shape that has one
@@ -34,7 +34,7 @@ type Table struct {
 	Server string
 	Lacked []int // the columns that only other servers have
 
-	scanned []contract.Column // those of the table's key are first, in the order of the table
+	scanned []replica.Column  // those of the table's key are first, in the order of the table
 	filter  *tablescan.Filter // may leave out rows that are of no interest
 }
 
@@ -49,17 +49,17 @@ func (t *Table) use(column int) int {
 		}
 	}
 
-	at := slices.IndexFunc(t.scanned, func(c contract.Column) bool { return c.ID == t.Columns[column].ID })
+	at := slices.IndexFunc(t.scanned, func(c replica.Column) bool { return c.ID == t.Columns[column].ID })
 	if at < 0 {
 		at, t.scanned = len(t.scanned), append(t.scanned, t.Columns[column])
 	}
 	return at
 }
 
-func (t *Table) useRole(role contract.Role) int { return t.use(t.indexOf(role)) }
+func (t *Table) useRole(role replica.Role) int { return t.use(t.indexOf(role)) }
 
-func (t *Table) indexOf(role contract.Role) int {
-	return slices.IndexFunc(t.Columns, func(c contract.Column) bool { return c.Role == role })
+func (t *Table) indexOf(role replica.Role) int {
+	return slices.IndexFunc(t.Columns, func(c replica.Column) bool { return c.Role == role })
 }
 
 func (t *Table) useAll(columns []int) (positions []int) {
@@ -123,8 +123,8 @@ func (t *Table) remove(ctx context.Context, isSelected, isTrace predicate) error
 
 	// In a history, the deletes and truncations are removed last (I2). After an interruption, a row would otherwise be left
 	// without its delete, and look current.
-	if t.Mode == contract.History {
-		op := t.useRole(contract.RoleOp)
+	if t.Mode == replica.History {
+		op := t.useRole(replica.RoleOp)
 		passes = slices.Insert(passes, 0, func(row *tablescan.Row) bool {
 			return string(row.Text(op)) != opDelete && string(row.Text(op)) != opTruncate && isSelected(row)
 		})
@@ -145,8 +145,8 @@ func (t *Table) remove(ctx context.Context, isSelected, isTrace predicate) error
 	return nil
 }
 
-func (t *Table) selection(ofLiveRows, ofDeadRows predicate) *contract.Selection {
-	return &contract.Selection{Table: t.Table, Columns: t.scanned, Selects: func(row *tablescan.Row, isDead bool) bool {
+func (t *Table) selection(ofLiveRows, ofDeadRows predicate) *replica.Selection {
+	return &replica.Selection{Table: t.Table, Columns: t.scanned, Selects: func(row *tablescan.Row, isDead bool) bool {
 		if isDead {
 			return ofDeadRows(row)
 		}
@@ -157,7 +157,7 @@ func (t *Table) selection(ofLiveRows, ofDeadRows predicate) *contract.Selection 
 // maxKeysOfScan bounds the keys that wait for their removal. Not every target can be written during a scan.
 const maxKeysOfScan = 1_000_000
 
-func (t *Table) removeByKeys(ctx context.Context, target contract.Remover, isSelected predicate) error {
+func (t *Table) removeByKeys(ctx context.Context, target replica.Remover, isSelected predicate) error {
 	for first := tablescan.Tuple(""); ; {
 		keys, err := t.findKeys(ctx, t.filter, isSelected)
 		if err != nil {
@@ -197,13 +197,13 @@ func (t *Table) findKeys(
 	return keys, err
 }
 
-func (t *Table) removalOf(keys []tablescan.Tuple, isSelected predicate) (r *contract.Removal, err error) {
-	r = &contract.Removal{Table: t.Table}
+func (t *Table) removalOf(keys []tablescan.Tuple, isSelected predicate) (r *replica.Removal, err error) {
+	r = &replica.Removal{Table: t.Table}
 	if !t.IsArchived {
-		r.Mark = t.ColumnWith(contract.RoleDeleted)
+		r.Mark = t.ColumnWith(replica.RoleDeleted)
 	}
 
-	r.Recheck = func(ctx context.Context) (*contract.Batch, error) {
+	r.Recheck = func(ctx context.Context) (*replica.Batch, error) {
 		if r.Mark == nil {
 			return r.Keys, nil
 		}
@@ -223,8 +223,8 @@ func (t *Table) removalOf(keys []tablescan.Tuple, isSelected predicate) (r *cont
 }
 
 // batchOf returns the batch that deletes some keys.
-func (t *Table) batchOf(keys []tablescan.Tuple) (b *contract.Batch, err error) {
-	b = &contract.Batch{Op: contract.Delete, Columns: t.scanned[:len(t.Key)]}
+func (t *Table) batchOf(keys []tablescan.Tuple) (b *replica.Batch, err error) {
+	b = &replica.Batch{Op: replica.Delete, Columns: t.scanned[:len(t.Key)]}
 	schema := connectapi.NewStruct("")
 	for _, c := range b.Columns {
 		schema.Field(c.Name, c.Type.Schema)

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // Class is the set of the meanings that an error has for a table. A table fails after an error that has none.
@@ -40,16 +40,16 @@ func Of(err error) (c Class) {
 	}
 
 	kind := connectapi.KindOf(err)
-	_, isBlocked := errors.AsType[*contract.BlockedError](err)
+	_, isBlocked := errors.AsType[*replica.BlockedError](err)
 	for meaning, isMarked := range map[Class]bool{
 		Away:      kind == connectapi.Transient || kind == connectapi.NotConnected,
 		Rejected:  table.IsRejection(err),
 		Blocked:   isBlocked,
-		Conflict:  errors.Is(err, contract.ErrConflict),
-		NeedsLoad: errors.Is(err, contract.ErrNeedsLoad),
-		TooWide:   errors.Is(err, contract.ErrTooWide),
-		Pending:   errors.Is(err, contract.ErrPending),
-		LoadEnded: errors.Is(err, contract.ErrLoadEnded),
+		Conflict:  errors.Is(err, replica.ErrConflict),
+		NeedsLoad: errors.Is(err, replica.ErrNeedsLoad),
+		TooWide:   errors.Is(err, replica.ErrTooWide),
+		Pending:   errors.Is(err, replica.ErrPending),
+		LoadEnded: errors.Is(err, replica.ErrLoadEnded),
 	} {
 		if isMarked {
 			c |= meaning

@@ -8,10 +8,10 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
@@ -37,7 +37,7 @@ func keyNames(d *tablestream.Definition) (names []string) {
 func (e *environment) join(present, added *tablestream.Definition) (*tablestream.Definition, error) {
 	present = cmp.Or(present, added)
 	joined := &tablestream.Definition{Columns: slices.Clone(present.Columns), Key: present.Key}
-	if own, others := keyNames(added), keyNames(present); !slices.Equal(own, others) && e.cfg.Mode != contract.History {
+	if own, others := keyNames(added), keyNames(present); !slices.Equal(own, others) && e.cfg.Mode != replica.History {
 		return nil, fmt.Errorf("it has the key %q on this server, and %q in the merged table", own, others)
 	}
 
@@ -73,7 +73,7 @@ func (e *environment) commonType(known, added tablestream.Schema) (_ tablestream
 // describeType names a type, and what the target makes of it.
 func (e *environment) describeType(s tablestream.Schema) string {
 	t := table.TypeOf(s.Schema)
-	native, _ := e.real.ColumnType(contract.Column{Type: t})
+	native, _ := e.real.ColumnType(replica.Column{Type: t})
 	return fmt.Sprintf("%s (%s)", t, cmp.Or(conversionIn(s.Schema).To, native))
 }
 
@@ -91,7 +91,7 @@ func holds(whole, of *shapes.Shape) bool {
 }
 
 func isAltered(from, to *shapes.Shape) bool {
-	return len((&contract.Step{From: from.Table(), Table: to.Table()}).Alterations()) > 0
+	return len((&replica.Step{From: from.Table(), Table: to.Table()}).Alterations()) > 0
 }
 
 // noteLatest notes the columns that a server has now.
@@ -230,15 +230,15 @@ func (t *sharedTable) admit(ctx context.Context, step *partStep) error {
 		// The load has only a scope, but a rebuild needs all rows of the part. So the part is made to ask for a whole load.
 		edited := t.stored.Load().clone()
 		edited.needLoad(step.server, cause.Error())
-		return cmp.Or(t.write(ctx, edited, partStep{}), contract.ErrConflict)
-	case t.cfg.Mode == contract.Mirror && !step.beginsLoad:
-		return fmt.Errorf("%w: %w", contract.ErrNeedsLoad, cause)
+		return cmp.Or(t.write(ctx, edited, partStep{}), replica.ErrConflict)
+	case t.cfg.Mode == replica.Mirror && !step.beginsLoad:
+		return fmt.Errorf("%w: %w", replica.ErrNeedsLoad, cause)
 	case err != nil && step.beginsLoad:
 		// After a rejection the engine skips this load, and reaches later definitions, which may fit. If the part paused here,
 		// it would never see them.
 		return table.Reject(err)
 	case err != nil:
-		return &contract.BlockedError{Err: err}
+		return &replica.BlockedError{Err: err}
 	default:
 		return t.rebuild(ctx, step, t.adapted(own, next))
 	}
@@ -278,8 +278,8 @@ func (t *sharedTable) create(ctx context.Context, step *partStep, replaces bool)
 }
 
 // sizedFor returns the step that makes a table for the load of a part. It takes the other servers to be as large as that one.
-func (t *sharedTable) sizedFor(step *partStep) contract.Step {
-	return contract.Step{ExpectedBytes: step.bytes * int64(len(t.cfg.Servers))}
+func (t *sharedTable) sizedFor(step *partStep) replica.Step {
+	return replica.Step{ExpectedBytes: step.bytes * int64(len(t.cfg.Servers))}
 }
 
 // widenForOthers returns the columns of a server with types that also hold the known values of the other servers.
@@ -301,15 +301,15 @@ func (t *sharedTable) forgetRefusals() {
 	clear(t.refusals)
 }
 
-// admitInPlace alters the table to a shape from shapeInPlace. It returns [contract.ErrNeedsLoad] if that needs a rebuild.
+// admitInPlace alters the table to a shape from shapeInPlace. It returns [replica.ErrNeedsLoad] if that needs a rebuild.
 func (t *sharedTable) admitInPlace(ctx context.Context, step *partStep, shape *shapes.Shape) error {
 	s := t.stored.Load()
 	if step.beginsLoad && s.Parts[step.server].HasRows && (s.IsStaging() || !t.canSweep()) {
-		return fmt.Errorf("%w: it has rows of an earlier load", contract.ErrNeedsLoad)
+		return fmt.Errorf("%w: it has rows of an earlier load", replica.ErrNeedsLoad)
 	}
 	if step.beginsLoad && !s.IsStaging() {
 		if err := t.checkColumns(ctx, s); errors.Is(err, tablescan.ErrAltered) {
-			return fmt.Errorf("%w: %w", contract.ErrNeedsLoad, err)
+			return fmt.Errorf("%w: %w", replica.ErrNeedsLoad, err)
 		}
 	}
 
@@ -393,7 +393,7 @@ func (t *sharedTable) dropUnusedColumns(ctx context.Context) error {
 
 // withoutUnusedColumns returns the columns that some part has. It returns nil if no column can be dropped now.
 func (t *sharedTable) withoutUnusedColumns(s *state) *tablestream.Definition {
-	if s.IsStaging() || s.KeepsPastRows() || t.cfg.SchemaChanges == contract.KeepColumns || s.Live == t.unprunable.Load() {
+	if s.IsStaging() || s.KeepsPastRows() || t.cfg.SchemaChanges == replica.KeepColumns || s.Live == t.unprunable.Load() {
 		return nil
 	}
 
@@ -430,7 +430,7 @@ func (t *sharedTable) rebuild(ctx context.Context, step *partStep, shape *shapes
 
 	// The conflict makes the engine open the part again and repeat its step, which then fits the altered table.
 	if next.KeepsPastRows() {
-		return cmp.Or(t.alter(ctx, next, shape), contract.ErrConflict)
+		return cmp.Or(t.alter(ctx, next, shape), replica.ErrConflict)
 	}
 
 	for server, p := range next.Parts {
@@ -479,10 +479,10 @@ func (t *sharedTable) finishRebuild(ctx context.Context, next *state) error {
 	err := t.redefine(ctx, next, t.real.Swap)
 	switch {
 	case errclass.Is(err, errclass.NeedsLoad):
-		return cmp.Or(t.abandonStaging(ctx, "", fmt.Sprintf("%.500s", err)), contract.ErrConflict)
+		return cmp.Or(t.abandonStaging(ctx, "", fmt.Sprintf("%.500s", err)), replica.ErrConflict)
 	case errclass.Is(err, errclass.Rejected):
 		// Another load would end at the same rows, so the table pauses instead.
-		return errclass.Reclassify(errclass.Blocked, &contract.BlockedError{Err: err})
+		return errclass.Reclassify(errclass.Blocked, &replica.BlockedError{Err: err})
 	}
 	return err
 }

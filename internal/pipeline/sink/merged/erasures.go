@@ -5,14 +5,14 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/erasure"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
 // Erasable returns the table of an inspected part for package erasure, which then only looks at the rows of its server.
-func (g *Target) Erasable(ctx context.Context, name contract.Name, isArchived bool) (*erasure.Table, error) {
+func (g *Target) Erasable(ctx context.Context, name replica.Name, isArchived bool) (*erasure.Table, error) {
 	t, server := g.tableOf(name)
 	whole, err := t.current()
 	switch {
@@ -80,7 +80,7 @@ func (p *part) viewOf(whole *shapes.Shape) *shapes.Shape {
 }
 
 // HasFormerServers reports whether the table of a part has the rows of a server that the pipeline no longer reads. g may be nil.
-func (g *Target) HasFormerServers(name contract.Name) bool {
+func (g *Target) HasFormerServers(name replica.Name) bool {
 	if g == nil {
 		return false
 	}

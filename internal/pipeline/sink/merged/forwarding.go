@@ -4,33 +4,33 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // forwarded has the optional interfaces that [Target] passes on. If the real target lacks one, its methods here have no
 // effect, or [Target.Abilities] hides them. The test of this file lists the interfaces that Target declines, and why.
 type forwarded interface {
-	contract.Scanner
-	contract.Adopter
-	contract.CaseFolder
-	contract.Customizer
-	contract.CutoverMarker
-	contract.DatabaseIdentifier
-	contract.DetailKeeper
-	contract.Identifier
-	contract.OriginalKeeper
-	contract.Replacer
-	contract.ScopeScanner
+	replica.Scanner
+	replica.Adopter
+	replica.CaseFolder
+	replica.Customizer
+	replica.CutoverMarker
+	replica.DatabaseIdentifier
+	replica.DetailKeeper
+	replica.Identifier
+	replica.OriginalKeeper
+	replica.Replacer
+	replica.ScopeScanner
 
-	contract.Converter
-	contract.Indexer
-	contract.Loader
-	contract.Maintainer
-	contract.RangeCommitter
+	replica.Converter
+	replica.Indexer
+	replica.Loader
+	replica.Maintainer
+	replica.RangeCommitter
 	abilities.HashIndexer
 }
 
@@ -64,16 +64,16 @@ func (g *Target) Abilities() *abilities.Target {
 func (g *Target) Unwrap() *abilities.Target { return g.real }
 
 // TableName returns the name of the shared table.
-func (g *Target) TableName(source contract.Name) contract.Name { return g.real.TableName(source) }
+func (g *Target) TableName(source replica.Name) replica.Name { return g.real.TableName(source) }
 
 // ColumnName asks the real target.
 func (g *Target) ColumnName(source string) string { return g.real.ColumnName(source) }
 
 // ColumnType asks the real target.
-func (g *Target) ColumnType(c contract.Column) (string, table.Limits) { return g.real.ColumnType(c) }
+func (g *Target) ColumnType(c replica.Column) (string, table.Limits) { return g.real.ColumnType(c) }
 
 // ConversionOf asks the real target.
-func (g *Target) ConversionOf(name tablestream.ColumnName, t *table.Type, l contract.Lineage) contract.Conversion {
+func (g *Target) ConversionOf(name tablestream.ColumnName, t *table.Type, l replica.Lineage) replica.Conversion {
 	return g.real.Converter.ConversionOf(name, t, l)
 }
 
@@ -81,7 +81,7 @@ func (g *Target) ConversionOf(name tablestream.ColumnName, t *table.Type, l cont
 func (g *Target) Close(ctx context.Context) error { return g.real.Close(ctx) }
 
 // Maintenance describes the files of the shared table.
-func (g *Target) Maintenance(name contract.Name) (contract.Maintenance, bool) {
+func (g *Target) Maintenance(name replica.Name) (replica.Maintenance, bool) {
 	name.Table, _ = streamspec.CutPartName(name.Table)
 	return g.real.Maintainer.Maintenance(name)
 }
@@ -109,7 +109,7 @@ func (g *Target) IdentifyDatabase(ctx context.Context, namespace string) (string
 }
 
 // FindCutoverMark returns the mark of a part's table.
-func (g *Target) FindCutoverMark(ctx context.Context, name contract.Name) (*contract.CutoverMark, error) {
+func (g *Target) FindCutoverMark(ctx context.Context, name replica.Name) (*replica.CutoverMark, error) {
 	if marker := g.real.CutoverMarker; marker != nil {
 		t, _ := g.tableOf(name)
 		return marker.FindCutoverMark(ctx, t.name)
@@ -118,17 +118,17 @@ func (g *Target) FindCutoverMark(ctx context.Context, name contract.Name) (*cont
 }
 
 // Survey describes a part's table, unless a pipeline has created that.
-func (g *Target) Survey(ctx context.Context, name contract.Name) (contract.Survey, error) {
+func (g *Target) Survey(ctx context.Context, name replica.Name) (replica.Survey, error) {
 	t, _ := g.tableOf(name)
 	adopter := g.real.Adopter
 	if s := t.stored.Load(); adopter == nil || s.revision != 0 && !s.IsPrepared {
-		return contract.Survey{}, nil
+		return replica.Survey{}, nil
 	}
 	return adopter.Survey(ctx, t.name)
 }
 
 // Identify returns a text that changes when somebody replaces a part's table, but not when a step on another part does.
-func (g *Target) Identify(ctx context.Context, name contract.Name) (string, error) {
+func (g *Target) Identify(ctx context.Context, name replica.Name) (string, error) {
 	t, _ := g.tableOf(name)
 	identifier := g.real.Identifier
 	if identifier == nil || t.isDefining.Load() {
@@ -150,10 +150,10 @@ func (g *Target) Identify(ctx context.Context, name contract.Name) (string, erro
 }
 
 // KeepConstraints leaves the constraints to the swap, since other servers may still write to the staging table.
-func (*Target) KeepConstraints(context.Context, *contract.Table) error { return nil }
+func (*Target) KeepConstraints(context.Context, *replica.Table) error { return nil }
 
 // ListParts returns the columns, constraints and indexes of the shared table, so that a copy can name those that it drops.
-func (g *Target) ListParts(ctx context.Context, name contract.Name) (map[string]string, error) {
+func (g *Target) ListParts(ctx context.Context, name replica.Name) (map[string]string, error) {
 	replacer := g.real.Replacer
 	if replacer == nil {
 		return nil, nil
@@ -169,7 +169,7 @@ func (g *Target) ListParts(ctx context.Context, name contract.Name) (map[string]
 }
 
 // FormsOf asks the real target. A key stores no originals, since a sweep could not delete its row.
-func (g *Target) FormsOf(t *contract.Table, c contract.Column) tablestream.Forms {
+func (g *Target) FormsOf(t *replica.Table, c replica.Column) tablestream.Forms {
 	if keeper := g.real.OriginalKeeper; keeper != nil && !c.IsKey {
 		return keeper.FormsOf(t, c)
 	}

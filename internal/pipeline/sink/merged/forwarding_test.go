@@ -4,31 +4,31 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // declined has the optional interfaces that [Target] lacks, even if the real target has them.
 type declined interface {
 	// These write rows without the steps of a part, which give them the table's columns and keep the other parts' states.
-	contract.Grouper
-	contract.Spooler
-	contract.Transactor
+	replica.Grouper
+	replica.Spooler
+	replica.Transactor
 
 	// The key of a part begins with its shard, which is no number.
-	contract.RangeScanner
+	replica.RangeScanner
 
 	// These would remove or tag the rows of other servers too. See [Target.Erasable].
-	contract.Purger
-	contract.Remover
-	contract.Rewriter
-	contract.Tagger
-	contract.TagWarner
+	replica.Purger
+	replica.Remover
+	replica.Rewriter
+	replica.Tagger
+	replica.TagWarner
 
 	// These check or change the definition of a whole table, which no single part decides.
-	contract.Auditor
-	contract.Furnisher
-	contract.Rebuilder
+	replica.Auditor
+	replica.Furnisher
+	replica.Rebuilder
 	abilities.ColumnEmptier
 	abilities.ComparisonChecker
 	abilities.DirectLoader
@@ -41,9 +41,9 @@ type declined interface {
 	abilities.RowCounter
 
 	// These hand over or take back whole tables. A copy finishes its tables through [Target.Unwrap].
-	contract.Attacher
-	contract.Finisher
-	contract.Tidier
+	replica.Attacher
+	replica.Finisher
+	replica.Tidier
 	abilities.Appender
 	abilities.ColumnMatcher
 	abilities.ObjectKeeper

@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // A scan returns canonical texts, such as 1.5 for the number 1.50. In a target that stores such a value as a string,
@@ -16,7 +16,7 @@ import (
 // columns as strings.
 
 // hasSpellings reports whether a key column can store one value in several ways.
-func hasSpellings(c contract.Column) bool {
+func hasSpellings(c replica.Column) bool {
 	switch c.Type.Kind {
 	case table.Decimal:
 		return c.IsKey && !c.Type.HasScale
@@ -30,7 +30,7 @@ func hasSpellings(c contract.Column) bool {
 type keyEncoder func(dst, text []byte) (_ []byte, isValid bool)
 
 // keyReading returns the column to scan in the place of a key column, and the encoder for its texts.
-func (e *environment) keyReading(c contract.Column) (contract.Column, keyEncoder) {
+func (e *environment) keyReading(c replica.Column) (replica.Column, keyEncoder) {
 	asString := c
 	asString.Type = table.TypeOf(connectapi.StringSchema.AsOptional())
 	if native, _ := e.real.ColumnType(asString); hasSpellings(c) && native == c.Native {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 )
 
 // The engine numbers the rows of each part from 1. In the table, the parts take turns with blocks of numbers. So a part's
@@ -35,8 +35,8 @@ func (t *sharedTable) checkNumbers(s *state) error {
 	}
 
 	for server, p := range s.Parts {
-		if p.State.LastID > limit-limit/16 && (s.Mode == contract.History || len(s.Current().SourceKey) == 0) {
-			return &contract.BlockedError{
+		if p.State.LastID > limit-limit/16 && (s.Mode == replica.History || len(s.Current().SourceKey) == 0) {
+			return &replica.BlockedError{
 				Err: fmt.Errorf("server %s has used up its values of _row_number. %s", server, t.adviseRename()),
 			}
 		}

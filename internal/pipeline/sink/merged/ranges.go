@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/columns"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 )
@@ -16,7 +16,7 @@ import (
 // of its own. They know its columns from the moment at which they were opened, so a change of those ends their loads (I5).
 
 // describeLoads tells the real target, in a step between two states, what the loads of all parts mean for the table.
-func describeLoads(step *contract.Step, before, after *state) {
+func describeLoads(step *replica.Step, before, after *state) {
 	hasRanges := func(s *tablestate.State) bool { return s.Load != nil }
 	isIdle := func(s *tablestate.State) bool { return !s.HasLoad() || s.LoadScope() != nil }
 	copying := after.copying()
@@ -40,25 +40,25 @@ func (p *part) overlaps() bool {
 }
 
 // OpenRanges returns a writer for the load of an inspected part.
-func (g *Target) OpenRanges(ctx context.Context, l *contract.Load) (contract.RangeWriter, error) {
+func (g *Target) OpenRanges(ctx context.Context, l *replica.Load) (replica.RangeWriter, error) {
 	t, server := g.tableOf(l.Table.Name)
 	whole, err := t.current()
 	if err != nil {
 		return nil, err
 	}
 	if g.cfg.HasSyncedAt {
-		return nil, &contract.BlockedError{Err: errors.New("the ranges of several servers would not appear in the order of " +
+		return nil, &replica.BlockedError{Err: errors.New("the ranges of several servers would not appear in the order of " +
 			"_synced_at. Remove replica.loads from the sources")}
 	}
 
 	w := &partWriter{table: t, state: t.stored.Load(), server: server}
 	p := w.state.Parts[server]
 	if loaded, _ := p.State.Loaded(); w.state.Altering != nil || !holds(w.state.Current(), loaded) {
-		return nil, contract.ErrPending
+		return nil, replica.ErrPending
 	}
 
 	w.mayOverlap = l.MayOverlap || p.overlaps()
-	isCurrent := func(stored contract.State) bool {
+	isCurrent := func(stored replica.State) bool {
 		now, err := decodeState(stored.Data)
 		if err != nil || now.Altering != nil || now.Parts[server].Load != p.Load {
 			return false
@@ -67,19 +67,19 @@ func (g *Target) OpenRanges(ctx context.Context, l *contract.Load) (contract.Ran
 		return err == nil && l.IsCurrent(stored)
 	}
 
-	inTable := &contract.Load{Table: whole, Generation: p.Load, Server: server, MayOverlap: w.mayOverlap, IsCurrent: isCurrent}
+	inTable := &replica.Load{Table: whole, Generation: p.Load, Server: server, MayOverlap: w.mayOverlap, IsCurrent: isCurrent}
 	if w.RangeWriter, err = g.real.Loader.OpenRanges(ctx, inTable); err != nil {
 		return nil, err
 	}
-	if inner, takesColumns := w.RangeWriter.(contract.ColumnWriter); takesColumns && hasSameVectors(l.Table, whole) {
+	if inner, takesColumns := w.RangeWriter.(replica.ColumnWriter); takesColumns && hasSameVectors(l.Table, whole) {
 		return &vectorWriter{partWriter: w, inner: inner, from: l.Table, to: whole}, nil
 	}
 	return w, nil
 }
 
 // CommitRanges adds the rows of a part's receipts.
-func (g *Target) CommitRanges(ctx context.Context, s *contract.Step, receipts [][]byte, mayOverlap bool) error {
-	return g.commitAlone(ctx, s, func(ctx context.Context, inTable *contract.Step, p part) error {
+func (g *Target) CommitRanges(ctx context.Context, s *replica.Step, receipts [][]byte, mayOverlap bool) error {
+	return g.commitAlone(ctx, s, func(ctx context.Context, inTable *replica.Step, p part) error {
 		// This commit has to look up each key, which takes long. With isDefining set, the other parts are tried again later
 		// instead of waiting for the lock, which would hold up the whole task.
 		if mayOverlap = mayOverlap || p.overlaps(); mayOverlap {
@@ -92,8 +92,8 @@ func (g *Target) CommitRanges(ctx context.Context, s *contract.Step, receipts []
 }
 
 // EndRanges lets the real target check the ranges of a part, and build the indexes that its changes need.
-func (g *Target) EndRanges(ctx context.Context, s *contract.Step, isLast bool) error {
-	return g.commitAlone(ctx, s, func(ctx context.Context, inTable *contract.Step, p part) error {
+func (g *Target) EndRanges(ctx context.Context, s *replica.Step, isLast bool) error {
+	return g.commitAlone(ctx, s, func(ctx context.Context, inTable *replica.Step, p part) error {
 		inTable.Generation, inTable.PublishedRanges = p.Load, s.PublishedRanges
 		t, server := g.tableOf(s.Table.Name)
 		inTable.Server = server
@@ -113,13 +113,13 @@ func (g *Target) EndRanges(ctx context.Context, s *contract.Step, isLast bool) e
 
 // commitAlone stores a step by another call than Write, which gets the part as it is before.
 func (g *Target) commitAlone(
-	ctx context.Context, s *contract.Step, run func(context.Context, *contract.Step, part) error,
+	ctx context.Context, s *replica.Step, run func(context.Context, *replica.Step, part) error,
 ) error {
 	t, step, err := g.stepOf(s)
 	if err != nil {
 		return err
 	}
-	step.run = func(ctx context.Context, s *contract.Step) error {
+	step.run = func(ctx context.Context, s *replica.Step) error {
 		return run(ctx, s, t.stored.Load().Parts[step.server])
 	}
 
@@ -130,14 +130,14 @@ func (g *Target) commitAlone(
 
 // partWriter gives the rows of a part's ranges the columns of the table.
 type partWriter struct {
-	contract.RangeWriter
+	replica.RangeWriter
 	table      *sharedTable
 	state      *state
 	server     string
 	mayOverlap bool
 }
 
-func (w *partWriter) Add(ctx context.Context, number int64, b *contract.Batch) error {
+func (w *partWriter) Add(ctx context.Context, number int64, b *replica.Batch) error {
 	w.table.stepping.Lock()
 	converted, err := w.table.convert(w.state, w.server, b)
 	w.table.stepping.Unlock()
@@ -145,15 +145,15 @@ func (w *partWriter) Add(ctx context.Context, number int64, b *contract.Batch) e
 		return err
 	}
 
-	if converted.Op = contract.Append; w.mayOverlap {
-		converted.Op = contract.Upsert
+	if converted.Op = replica.Append; w.mayOverlap {
+		converted.Op = replica.Upsert
 	}
 	return w.RangeWriter.Add(ctx, number, converted)
 }
 
 // hasSameVectors reports whether a table takes the vectors of a part as they are.
-func hasSameVectors(of, whole *contract.Table) bool {
-	return !slices.ContainsFunc(whole.Columns, func(c contract.Column) bool {
+func hasSameVectors(of, whole *replica.Table) bool {
+	return !slices.ContainsFunc(whole.Columns, func(c replica.Column) bool {
 		at := counterpart(of.Columns, c)
 		if at < 0 {
 			return false
@@ -166,8 +166,8 @@ func hasSameVectors(of, whole *contract.Table) bool {
 // vectorWriter is a partWriter that also takes vectors.
 type vectorWriter struct {
 	*partWriter
-	inner    contract.ColumnWriter
-	from, to *contract.Table
+	inner    replica.ColumnWriter
+	from, to *replica.Table
 
 	own   columns.Batch // the memory of the vectors that are made here
 	batch columns.Batch
@@ -184,7 +184,7 @@ func (w *vectorWriter) AddColumns(ctx context.Context, number int64, b *columns.
 	for i, c := range w.to.Columns {
 		v := &w.own.Vectors[i]
 		switch at := counterpart(w.from.Columns, c); {
-		case c.Role == contract.RoleGeneration:
+		case c.Role == replica.RoleGeneration:
 			for range b.Rows {
 				v.AppendNumber(p.State.Generation)
 			}
@@ -192,7 +192,7 @@ func (w *vectorWriter) AddColumns(ctx context.Context, number int64, b *columns.
 			for range b.Rows {
 				v.AppendNull()
 			}
-		case c.Role == contract.RoleID:
+		case c.Role == replica.RoleID:
 			for _, own := range b.Vectors[at].Numbers {
 				v.AppendNumber(p.numberInTable(own))
 			}

@@ -7,24 +7,24 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // counterpart returns the index of the column that has the same source or role as one of another table, or -1.
-func counterpart(columns []contract.Column, of contract.Column) int {
+func counterpart(columns []replica.Column, of replica.Column) int {
 	// The source has dropped this column, so no column of another table corresponds to it.
 	if of.Source == "" && of.Role == "" {
 		return -1
 	}
-	return slices.IndexFunc(columns, func(c contract.Column) bool { return c.Source == of.Source && c.Role == of.Role })
+	return slices.IndexFunc(columns, func(c replica.Column) bool { return c.Source == of.Source && c.Role == of.Role })
 }
 
 // newBatch returns an empty batch with some columns of the table that is written in a state. Batches with the same
 // columns share their schema, since targets cache statements by it.
-func (t *sharedTable) newBatch(s *state, op contract.Op, has func(contract.Column) bool) (*contract.Batch, error) {
+func (t *sharedTable) newBatch(s *state, op replica.Op, has func(replica.Column) bool) (*replica.Batch, error) {
 	const maxSchemas = 256
 
 	e, err := t.describe(s)
@@ -32,7 +32,7 @@ func (t *sharedTable) newBatch(s *state, op contract.Op, has func(contract.Colum
 		return nil, err
 	}
 
-	b, fields := &contract.Batch{Op: op, Schema: e.Schema}, connectapi.NewStruct("")
+	b, fields := &replica.Batch{Op: op, Schema: e.Schema}, connectapi.NewStruct("")
 	var ids strings.Builder
 	for _, c := range e.Columns {
 		if has(c) {
@@ -56,15 +56,15 @@ func (t *sharedTable) newBatch(s *state, op contract.Op, has func(contract.Colum
 }
 
 // convert returns the batch of a part as one of the table.
-func (t *sharedTable) convert(s *state, server string, from *contract.Batch) (*contract.Batch, error) {
+func (t *sharedTable) convert(s *state, server string, from *replica.Batch) (*replica.Batch, error) {
 	p, op := s.Parts[server], from.Op
-	if op == contract.Append && p.HasOlderRows && p.State.IsStaging() {
-		op = contract.Upsert
+	if op == replica.Append && p.HasOlderRows && p.State.IsStaging() {
+		op = replica.Upsert
 	}
 
-	to, err := t.newBatch(s, op, func(c contract.Column) bool {
-		isWhole := op == contract.Append || op == contract.Upsert
-		return isWhole || counterpart(from.Columns, c) >= 0 || op == contract.Patch && c.Role == contract.RoleGeneration
+	to, err := t.newBatch(s, op, func(c replica.Column) bool {
+		isWhole := op == replica.Append || op == replica.Upsert
+		return isWhole || counterpart(from.Columns, c) >= 0 || op == replica.Patch && c.Role == replica.RoleGeneration
 	})
 	if err != nil {
 		return nil, err
@@ -104,13 +104,13 @@ func (t *sharedTable) convert(s *state, server string, from *contract.Batch) (*c
 // fieldFunc returns the encoded value of a table's column, given those of a part's row. It is valid until the next call.
 type fieldFunc func(values [][]byte) []byte
 
-func (s *state) fieldFor(server string, columns []contract.Column, c contract.Column) fieldFunc {
+func (s *state) fieldFor(server string, columns []replica.Column, c replica.Column) fieldFunc {
 	p, at := s.Parts[server], counterpart(columns, c)
 	switch {
-	case c.Role == contract.RoleSyncedAt:
+	case c.Role == replica.RoleSyncedAt:
 		stamp := s.Clock.Last.Text()
 		return func([][]byte) []byte { return stamp }
-	case c.Role == contract.RoleGeneration:
+	case c.Role == replica.RoleGeneration:
 		generation := connectapi.AppendInt(nil, p.State.Generation)
 		return func([][]byte) []byte { return generation }
 	case at < 0:
@@ -125,7 +125,7 @@ func (s *state) fieldFor(server string, columns []contract.Column, c contract.Co
 		null = []byte(streamspec.ShardPrefix(server))
 	}
 	widen := widening(columns[at].Type, c.Type)
-	if c.Role == contract.RoleID {
+	if c.Role == replica.RoleID {
 		widen = func(dst, value []byte) []byte { return connectapi.AppendInt(dst, p.numberInTable(integerIn(value))) }
 	}
 

@@ -8,15 +8,15 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
 // CompareExactly asks the real target about the columns that have the same type in the part and in its table.
-func (g *Target) CompareExactly(ctx context.Context, t *contract.Table, d *tablestream.Definition, own []contract.Column) error {
+func (g *Target) CompareExactly(ctx context.Context, t *replica.Table, d *tablestream.Definition, own []replica.Column) error {
 	keeper := g.real.OriginalKeeper
 	whole, columns, err := g.forScan(t, own)
 	if err != nil || keeper == nil {
@@ -33,8 +33,8 @@ func (g *Target) CompareExactly(ctx context.Context, t *contract.Table, d *table
 }
 
 // CheckColumns checks those of a part in its table.
-func (g *Target) CheckColumns(ctx context.Context, t *contract.Table, own []contract.Column) error {
-	isDropped := func(c contract.Column) bool { return c.Source == "" && c.Role == "" }
+func (g *Target) CheckColumns(ctx context.Context, t *replica.Table, own []replica.Column) error {
+	isDropped := func(c replica.Column) bool { return c.Source == "" && c.Role == "" }
 	whole, columns, err := g.forScan(t, slices.DeleteFunc(slices.Clone(own), isDropped))
 	if err != nil {
 		return err
@@ -43,7 +43,7 @@ func (g *Target) CheckColumns(ctx context.Context, t *contract.Table, own []cont
 }
 
 // NoteNormalForms asks the real target.
-func (g *Target) NoteNormalForms(ctx context.Context, t *contract.Table, own []contract.Column) error {
+func (g *Target) NoteNormalForms(ctx context.Context, t *replica.Table, own []replica.Column) error {
 	whole, columns, err := g.forScan(t, own)
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func (g *Target) NoteNormalForms(ctx context.Context, t *contract.Table, own []c
 }
 
 // NoteDetails asks the real target about the columns that have the same type in the part and in its table.
-func (g *Target) NoteDetails(ctx context.Context, t *contract.Table, own []contract.Column) error {
+func (g *Target) NoteDetails(ctx context.Context, t *replica.Table, own []replica.Column) error {
 	keeper := g.real.DetailKeeper
 	whole, columns, err := g.forScan(t, own)
 	if err != nil || keeper == nil {
@@ -75,20 +75,20 @@ func (g *Target) NoteDetails(ctx context.Context, t *contract.Table, own []contr
 
 // Scan reads the rows of a part.
 func (g *Target) Scan(
-	ctx context.Context, t *contract.Table, own []contract.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
+	ctx context.Context, t *replica.Table, own []replica.Column, f *tablescan.Filter, emit func(*tablescan.Row) error,
 ) error {
 	return g.scanPart(ctx, partScan{part: t, filter: f}, own, emit)
 }
 
 // ScanScope reads the rows of a part in a scope, and its truncations.
 func (g *Target) ScanScope(
-	ctx context.Context, t *contract.Table, own []contract.Column, s *contract.Scope, emit func(*tablescan.Row) error,
+	ctx context.Context, t *replica.Table, own []replica.Column, s *replica.Scope, emit func(*tablescan.Row) error,
 ) error {
 	return g.scanPart(ctx, partScan{part: t, scope: s}, own, emit)
 }
 
 // scanPart completes a scan for some columns of its part, and passes on the texts that those have there.
-func (g *Target) scanPart(ctx context.Context, scan partScan, own []contract.Column, emit func(*tablescan.Row) error) (err error) {
+func (g *Target) scanPart(ctx context.Context, scan partScan, own []replica.Column, emit func(*tablescan.Row) error) (err error) {
 	if scan.whole, scan.columns, err = g.forScan(scan.part, own); err != nil {
 		return err
 	}
@@ -105,8 +105,8 @@ func (g *Target) scanPart(ctx context.Context, scan partScan, own []contract.Col
 }
 
 // narrowing returns the function that appends a part's canonical text for that of its table, or nil if they are the same.
-func (p *part) narrowing(inTable, own contract.Column) func(dst, text []byte) []byte {
-	if own.Role == contract.RoleID {
+func (p *part) narrowing(inTable, own replica.Column) func(dst, text []byte) []byte {
+	if own.Role == replica.RoleID {
 		return func(dst, text []byte) []byte {
 			number, _ := strconv.ParseInt(string(text), 10, 64) // the sink has written a number there
 			return strconv.AppendInt(dst, p.ownNumber(number), 10)
@@ -159,12 +159,12 @@ func rewriting(column int, change func(dst, text []byte) []byte, emit func(*tabl
 // partScan is a scan of one server's rows.
 type partScan struct {
 	server      string
-	whole, part *contract.Table
-	columns     []contract.Column // of the whole table
+	whole, part *replica.Table
+	columns     []replica.Column // of the whole table
 
 	// At most one of these is set. The scope names its column as the part has it.
 	filter *tablescan.Filter
-	scope  *contract.Scope
+	scope  *replica.Scope
 }
 
 // use adds a column of the part to the scan unless that has it, and returns its position.
@@ -179,10 +179,10 @@ func (s *partScan) use(column int) int {
 // scan passes on exactly the rows of a server and a scope. The truncations of a history belong to each scope.
 func (t *sharedTable) scan(ctx context.Context, s partScan, emit func(*tablescan.Row) error) error {
 	count, prefix := len(s.columns), streamspec.ShardPrefix(s.server)
-	scope := cmp.Or(s.scope, &contract.Scope{Column: -1})
+	scope := cmp.Or(s.scope, &replica.Scope{Column: -1})
 	column := max(scope.Column, 0)
 	if counterpart(s.whole.Columns, s.part.Columns[column]) < 0 {
-		return contract.ErrConflict
+		return replica.ErrConflict
 	}
 	shardAt, valueAt := s.use(0), s.use(column)
 
@@ -199,23 +199,23 @@ func (t *sharedTable) scan(ctx context.Context, s partScan, emit func(*tablescan
 
 	isWidened := widening(s.part.Columns[column].Type, s.columns[valueAt].Type) != nil
 	if isWidened && !s.columns[valueAt].Type.Kind.HasDate() {
-		return fmt.Errorf("%w: its partitioning column has another type on other servers", contract.ErrNeedsLoad)
+		return fmt.Errorf("%w: its partitioning column has another type on other servers", replica.ErrNeedsLoad)
 	}
 	if s.scope == nil || t.real.ScopeScanner == nil {
 		return t.real.Scanner.Scan(ctx, s.whole, s.columns, s.filter, visit)
 	}
 
 	// One of its two conditions is enough here, and no truncation meets both.
-	wider := contract.Scope{Column: -1, Shards: append([]string{prefix}, scope.Shards...)}
+	wider := replica.Scope{Column: -1, Shards: append([]string{prefix}, scope.Shards...)}
 	if scope.Column >= 0 {
 		c := s.columns[valueAt]
-		wider = contract.Scope{Column: counterpart(s.whole.Columns, c), Type: c.Type, Values: scope.Values}
+		wider = replica.Scope{Column: counterpart(s.whole.Columns, c), Type: c.Type, Values: scope.Values}
 	}
 	return t.real.ScopeScanner.ScanScope(ctx, s.whole, s.columns, &wider, visit)
 }
 
 // forScan returns the table of a part, and its columns for some of the part's.
-func (g *Target) forScan(of *contract.Table, own []contract.Column) (*contract.Table, []contract.Column, error) {
+func (g *Target) forScan(of *replica.Table, own []replica.Column) (*replica.Table, []replica.Column, error) {
 	if g.real.Scanner == nil {
 		return nil, nil, fmt.Errorf("%w: its plugin reads no current rows", tablescan.ErrUnsupported)
 	}
@@ -225,7 +225,7 @@ func (g *Target) forScan(of *contract.Table, own []contract.Column) (*contract.T
 		return nil, nil, err
 	}
 
-	columns := make([]contract.Column, len(own))
+	columns := make([]replica.Column, len(own))
 	for i, c := range own {
 		at := counterpart(whole.Columns, c)
 		if at < 0 || whole.IsStaged {

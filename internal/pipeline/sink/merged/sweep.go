@@ -12,8 +12,8 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
@@ -32,8 +32,8 @@ func (e *environment) canSweep() bool { return e.real.Scanner != nil && e.cfg.Co
 type olderRows struct {
 	server     string
 	generation int64
-	part       *contract.Table
-	scope      *contract.Scope // in the part; nil: all rows
+	part       *replica.Table
+	scope      *replica.Scope // in the part; nil: all rows
 }
 
 // sweep removes older rows, or marks them as deleted.
@@ -75,13 +75,13 @@ func (t *sharedTable) checkSwept(ctx context.Context, older olderRows) error {
 	})
 }
 
-func errUndeletable(t *contract.Table, older olderRows) error {
+func errUndeletable(t *replica.Table, older olderRows) error {
 	// The advice below would also make the user delete rows outside the scope. So all rows are resynced instead.
 	if older.scope != nil {
-		return fmt.Errorf("%w: a row can't be deleted by its key", contract.ErrNeedsLoad)
+		return fmt.Errorf("%w: a row can't be deleted by its key", replica.ErrNeedsLoad)
 	}
-	return &contract.BlockedError{Err: fmt.Errorf("a row can't be deleted by its key. In table %s, delete the rows of server %s "+
-		"whose %s is not %d", t.Name, older.server, t.ColumnWith(contract.RoleGeneration).Name, older.generation)}
+	return &replica.BlockedError{Err: fmt.Errorf("a row can't be deleted by its key. In table %s, delete the rows of server %s "+
+		"whose %s is not %d", t.Name, older.server, t.ColumnWith(replica.RoleGeneration).Name, older.generation)}
 }
 
 // findOlderRows passes on the encoded keys of the rows for sweep, some at a time.
@@ -94,9 +94,9 @@ func (t *sharedTable) findOlderRows(ctx context.Context, older olderRows, emit f
 		return errors.New("the target's plugin can't read rows. Use the mode mirror or history")
 	}
 
-	columns := slices.DeleteFunc(slices.Clone(whole.Columns), func(c contract.Column) bool {
+	columns := slices.DeleteFunc(slices.Clone(whole.Columns), func(c replica.Column) bool {
 		return !c.IsKey && c.Source != streamspec.ShardColumn &&
-			c.Role != contract.RoleGeneration && c.Role != contract.RoleDeleted
+			c.Role != replica.RoleGeneration && c.Role != replica.RoleDeleted
 	})
 	encoders := make([]keyEncoder, len(columns))
 	for i, c := range columns {
@@ -105,8 +105,8 @@ func (t *sharedTable) findOlderRows(ctx context.Context, older olderRows, emit f
 		}
 	}
 
-	generationAt := counterpart(columns, contract.Column{Role: contract.RoleGeneration})
-	deletedAt := counterpart(columns, contract.Column{Role: contract.RoleDeleted})
+	generationAt := counterpart(columns, replica.Column{Role: replica.RoleGeneration})
+	deletedAt := counterpart(columns, replica.Column{Role: replica.RoleDeleted})
 	current, size := strconv.FormatInt(older.generation, 10), 0
 	var keys [][]byte
 
@@ -146,9 +146,9 @@ func (t *sharedTable) remove(ctx context.Context, step *partStep, keys [][]byte)
 		return err
 	}
 
-	s, op := t.stored.Load().clone(), contract.Delete
-	if s.Mode == contract.SoftDelete {
-		op = contract.Patch
+	s, op := t.stored.Load().clone(), replica.Delete
+	if s.Mode == replica.SoftDelete {
+		op = replica.Patch
 		marks := connectapi.AppendBool(connectapi.AppendNotNull(nil), true)
 		if s.tick(); s.Current().HasSyncedAt() {
 			marks = connectapi.AppendBytes(connectapi.AppendNotNull(marks), s.Clock.Last.Text())
@@ -158,12 +158,12 @@ func (t *sharedTable) remove(ctx context.Context, step *partStep, keys [][]byte)
 		}
 	}
 
-	b, err := t.newBatch(s, op, func(c contract.Column) bool {
-		return c.IsKey || op == contract.Patch && (c.Role == contract.RoleDeleted || c.Role == contract.RoleSyncedAt)
+	b, err := t.newBatch(s, op, func(c replica.Column) bool {
+		return c.IsKey || op == replica.Patch && (c.Role == replica.RoleDeleted || c.Role == replica.RoleSyncedAt)
 	})
 	if err != nil {
 		return err
 	}
 	b.Rows = keys
-	return t.write(ctx, s, partStep{server: step.server, batches: []*contract.Batch{b}})
+	return t.write(ctx, s, partStep{server: step.server, batches: []*replica.Batch{b}})
 }

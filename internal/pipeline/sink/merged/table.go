@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
@@ -22,7 +22,7 @@ import (
 // sharedTable is a table of the real target. The engine may work on several of its parts at once.
 type sharedTable struct {
 	*environment
-	name    contract.Name
+	name    replica.Name
 	planned *tablestream.Definition // belongs to Target.Plan
 	amended sync.Map                // has the definition that Target.Amend has got last for each server
 
@@ -35,7 +35,7 @@ type sharedTable struct {
 	isKnown      bool // the target has the state in stored
 	encoder      *rowbuffer.Encoder
 	schemas      map[string]*connectapi.Schema // of batches, by the IDs of their columns in the encoder
-	identity     string                        // see contract.Identifier; empty after a step that may change it
+	identity     string                        // see replica.Identifier; empty after a step that may change it
 	replacements int                           // how often somebody else has changed the identity
 
 	// mu is never held during a call, and protects these.
@@ -45,7 +45,7 @@ type sharedTable struct {
 	refusals map[string]refusal                 // by server
 }
 
-// partStep is a [contract.Step] on a part.
+// partStep is a [replica.Step] on a part.
 type partStep struct {
 	server     string
 	revision   int64
@@ -53,8 +53,8 @@ type partStep struct {
 	isAwaited  bool
 	beginsLoad bool
 	hasSwept   bool
-	batches    []*contract.Batch
-	bytes      int64    // see contract.Step.ExpectedBytes
+	batches    []*replica.Batch
+	bytes      int64    // see replica.Step.ExpectedBytes
 	run        stepFunc // is called instead of Write, or nil
 
 	// These are the result of a write, and are protected by sharedTable.stepping.
@@ -70,7 +70,7 @@ func (step *partStep) shape() *shapes.Shape {
 	return step.state.Current()
 }
 
-type stepFunc = func(context.Context, *contract.Step) error
+type stepFunc = func(context.Context, *replica.Step) error
 
 // read reads the table's state.
 func (t *sharedTable) read(ctx context.Context) error {
@@ -129,8 +129,8 @@ func (t *sharedTable) check(s *state, step *partStep) error {
 	switch {
 	case !s.exists:
 		mayFollow = step.beginsLoad && !takesTable
-	case t.isForeign(s) && (t.cfg.Mode != contract.Mirror || s.KeepsPastRows() || step.state.IsPrepared):
-		return &contract.BlockedError{Err: fmt.Errorf("a pipeline with several servers can't adopt table %s, since it was "+
+	case t.isForeign(s) && (t.cfg.Mode != replica.Mirror || s.KeepsPastRows() || step.state.IsPrepared):
+		return &replica.BlockedError{Err: fmt.Errorf("a pipeline with several servers can't adopt table %s, since it was "+
 			"prepared by a user, or one of the two has past rows. Rename the table", t.name)}
 	case t.isForeign(s), !isPart && s.Owner != t.cfg.Owner:
 		mayFollow = takesTable
@@ -141,7 +141,7 @@ func (t *sharedTable) check(s *state, step *partStep) error {
 	}
 
 	if !mayFollow {
-		return contract.ErrConflict
+		return replica.ErrConflict
 	}
 	return nil
 }
@@ -160,20 +160,20 @@ func (t *sharedTable) describe(s *state) (*rowbuffer.Encoder, error) {
 		return e, nil
 	}
 
-	described := &contract.Table{Name: t.name, Key: s.Current().Key(), IsStaged: s.IsStaging(), Arrangement: layout}
+	described := &replica.Table{Name: t.name, Key: s.Current().Key(), IsStaged: s.IsStaging(), Arrangement: layout}
 	e, err := rowbuffer.NewEncoder(t.real, described, s.Current())
 	t.encoder, t.schemas = e, map[string]*connectapi.Schema{}
 	return e, err
 }
 
 // current is like describe for the stored state, and for a caller that does not hold stepping.
-func (t *sharedTable) current() (*contract.Table, error) {
+func (t *sharedTable) current() (*replica.Table, error) {
 	t.stepping.Lock()
 	defer t.stepping.Unlock()
 
 	s := t.stored.Load()
 	if s.Current() == nil {
-		return nil, contract.ErrConflict
+		return nil, replica.ErrConflict
 	}
 	e, err := t.describe(s)
 	if err != nil {
@@ -183,7 +183,7 @@ func (t *sharedTable) current() (*contract.Table, error) {
 }
 
 // store runs a step of the real target after which the table has a state (I1).
-func (t *sharedTable) store(ctx context.Context, next *state, step contract.Step, run stepFunc) error {
+func (t *sharedTable) store(ctx context.Context, next *state, step replica.Step, run stepFunc) error {
 	e, err := t.describe(next)
 	if err = cmp.Or(err, t.checkNumbers(next)); err != nil {
 		return err
@@ -194,7 +194,7 @@ func (t *sharedTable) store(ctx context.Context, next *state, step contract.Step
 	}
 
 	next.exists, next.revision = true, t.stored.Load().revision+1
-	step.Table, step.State = e.Table, contract.State{Revision: next.revision, Data: data}
+	step.Table, step.State = e.Table, replica.State{Revision: next.revision, Data: data}
 	describeLoads(&step, t.stored.Load(), next)
 	err = run(ctx, &step)
 	if t.isKnown = err == nil; t.isKnown {
@@ -205,7 +205,7 @@ func (t *sharedTable) store(ctx context.Context, next *state, step contract.Step
 
 // redefine is like store for Alter and Swap.
 func (t *sharedTable) redefine(ctx context.Context, next *state, run stepFunc) error {
-	step, before := contract.Step{IsAwaited: true}, t.stored.Load().clone()
+	step, before := replica.Step{IsAwaited: true}, t.stored.Load().clone()
 	if before.Staged = nil; before.Live != nil {
 		e, err := t.describe(before)
 		if err != nil {
@@ -223,14 +223,14 @@ func (t *sharedTable) redefine(ctx context.Context, next *state, run stepFunc) e
 // write stores a state with the rows of a step, which must have the table's columns. If the target finds that the table
 // was rolled back or altered, it says so only once. So all parts are told here.
 func (t *sharedTable) write(ctx context.Context, next *state, step partStep) error {
-	run := func(ctx context.Context, s *contract.Step) error { return t.real.Write(ctx, s, step.batches) }
+	run := func(ctx context.Context, s *replica.Step) error { return t.real.Write(ctx, s, step.batches) }
 	if step.run == nil {
 		step.run = run
 	}
 	if err := t.storeClock(ctx, next); err != nil {
 		return err
 	}
-	err := t.store(ctx, next, contract.Step{IsAwaited: step.isAwaited}, step.run)
+	err := t.store(ctx, next, replica.Step{IsAwaited: step.isAwaited}, step.run)
 	if !errclass.Is(err, errclass.NeedsLoad) {
 		return err
 	}
@@ -248,7 +248,7 @@ func (t *sharedTable) write(ctx context.Context, next *state, step partStep) err
 	}
 
 	step.batches = nil
-	return cmp.Or(t.store(ctx, next, contract.Step{}, run), err)
+	return cmp.Or(t.store(ctx, next, replica.Step{}, run), err)
 }
 
 // storeClock precedes a write with a new stamp. A target without atomic writes may show its rows and then lose its state.
@@ -320,7 +320,7 @@ func (t *sharedTable) commitTogether(ctx context.Context, steps []*partStep) err
 
 		// Another server has altered the table since these rows were made. The conflict makes the engine open the part again.
 		if len(step.batches) > 0 && !holds(next.Current(), step.shape()) {
-			return contract.ErrConflict
+			return replica.ErrConflict
 		}
 		for _, b := range step.batches {
 			converted, err := t.convert(next, step.server, b)

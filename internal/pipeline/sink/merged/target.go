@@ -8,10 +8,10 @@ import (
 	"sync"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
@@ -19,25 +19,25 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
-// Target is a [contract.Target] whose tables are the parts of another target's tables.
+// Target is a [replica.Target] whose tables are the parts of another target's tables.
 // [Target.NameOf] names them.
 type Target struct {
 	environment
 
 	mu     sync.Mutex
-	tables map[contract.Name]*sharedTable
+	tables map[replica.Name]*sharedTable
 }
 
 // environment is what all tables share. It does not change.
 type environment struct {
-	cfg      contract.Config
+	cfg      replica.Config
 	real     *abilities.Target
 	designer *shapes.Designer // of the tables
 	ofParts  *shapes.Designer
 }
 
 // New returns a target that closes the real one with itself.
-func New(cfg contract.Config, target *abilities.Target) *Target {
+func New(cfg replica.Config, target *abilities.Target) *Target {
 	carrying := *target
 	carrying.Converter = carriedConversions{}
 
@@ -45,11 +45,11 @@ func New(cfg contract.Config, target *abilities.Target) *Target {
 	if e.designer = shapes.NewDesigner(cfg, &carrying, target.Traits()); e.canSweep() {
 		e.designer = e.designer.WithGenerations()
 	}
-	return &Target{environment: e, tables: map[contract.Name]*sharedTable{}}
+	return &Target{environment: e, tables: map[replica.Name]*sharedTable{}}
 }
 
 // NameOf returns the name of the part that a topic has in a table. If g is nil, it returns the name of the table.
-func (g *Target) NameOf(name contract.Name, topic string) contract.Name {
+func (g *Target) NameOf(name replica.Name, topic string) replica.Name {
 	if g == nil {
 		return name
 	}
@@ -59,7 +59,7 @@ func (g *Target) NameOf(name contract.Name, topic string) contract.Name {
 }
 
 // tableOf returns the table and the server of a part.
-func (g *Target) tableOf(name contract.Name) (_ *sharedTable, server string) {
+func (g *Target) tableOf(name replica.Name) (_ *sharedTable, server string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
@@ -76,7 +76,7 @@ func (g *Target) tableOf(name contract.Name) (_ *sharedTable, server string) {
 	return g.tables[name], server
 }
 
-func (g *Target) stepOf(s *contract.Step) (*sharedTable, *partStep, error) {
+func (g *Target) stepOf(s *replica.Step) (*sharedTable, *partStep, error) {
 	t, server := g.tableOf(s.Table.Name)
 	decoded, err := tablestate.Decode(s.State.Data)
 	step := &partStep{server: server, revision: s.State.Revision, state: decoded}
@@ -85,16 +85,16 @@ func (g *Target) stepOf(s *contract.Step) (*sharedTable, *partStep, error) {
 }
 
 // Traits returns those of the real target, except that each step on a part can be repeated, and that none fills a column.
-func (g *Target) Traits() contract.Traits {
+func (g *Target) Traits() replica.Traits {
 	traits := g.real.Traits()
-	traits.HasAtomicDDL, traits.FillsColumns, traits.Stamping = true, false, contract.StampsMarkedRows
+	traits.HasAtomicDDL, traits.FillsColumns, traits.Stamping = true, false, replica.StampsMarkedRows
 	traits.ErasesColumns = false
 	traits.HasScopes = traits.HasScopes && g.canSweep()
 	return traits
 }
 
 // Inspect returns the state of a part. The parts of another owner's table all count as existing, and as that owner's.
-func (g *Target) Inspect(ctx context.Context, name contract.Name) (exists bool, found contract.State, err error) {
+func (g *Target) Inspect(ctx context.Context, name replica.Name) (exists bool, found replica.State, err error) {
 	t, server := g.tableOf(name)
 	if !t.isDefining.Load() {
 		t.stepping.Lock()
@@ -124,10 +124,10 @@ func (g *Target) Inspect(ctx context.Context, name contract.Name) (exists bool, 
 }
 
 // Create adds a part to its table.
-func (g *Target) Create(ctx context.Context, s *contract.Step) error { return g.Stage(ctx, s) }
+func (g *Target) Create(ctx context.Context, s *replica.Step) error { return g.Stage(ctx, s) }
 
 // Stage begins a load of a part.
-func (g *Target) Stage(ctx context.Context, s *contract.Step) error {
+func (g *Target) Stage(ctx context.Context, s *replica.Step) error {
 	t, step, err := g.stepOf(s)
 	if err != nil {
 		return err
@@ -137,7 +137,7 @@ func (g *Target) Stage(ctx context.Context, s *contract.Step) error {
 }
 
 // Alter changes the columns of a part.
-func (g *Target) Alter(ctx context.Context, s *contract.Step) error {
+func (g *Target) Alter(ctx context.Context, s *replica.Step) error {
 	t, step, err := g.stepOf(s)
 	if err != nil {
 		return err
@@ -149,7 +149,7 @@ func (g *Target) Alter(ctx context.Context, s *contract.Step) error {
 var errDefining = errclass.Reclassify(errclass.Waiting, errors.New("it waits while the merged table is altered or rewritten"))
 
 // Write writes rows of a part.
-func (g *Target) Write(ctx context.Context, s *contract.Step, batches []*contract.Batch) error {
+func (g *Target) Write(ctx context.Context, s *replica.Step, batches []*replica.Batch) error {
 	t, step, err := g.stepOf(s)
 	getsRows := len(batches) > 0 || step.state.TakesRanges() && step.state.Staged == nil
 	switch step.batches = batches; {
@@ -166,7 +166,7 @@ func (g *Target) Write(ctx context.Context, s *contract.Step, batches []*contrac
 }
 
 // Swap ends a load of a part. After one in blocks, it removes the rows that the load has not replaced.
-func (g *Target) Swap(ctx context.Context, s *contract.Step) error {
+func (g *Target) Swap(ctx context.Context, s *replica.Step) error {
 	_, step, err := g.stepOf(s)
 	if err != nil {
 		return err
@@ -175,9 +175,9 @@ func (g *Target) Swap(ctx context.Context, s *contract.Step) error {
 }
 
 // Sweep removes the rows of a part that have another generation, or marks them as deleted.
-func (g *Target) Sweep(ctx context.Context, s *contract.Step, generation int64) error {
+func (g *Target) Sweep(ctx context.Context, s *replica.Step, generation int64) error {
 	t, step, err := g.stepOf(s)
-	if err == nil && (g.cfg.Mode != contract.Mirror || t.stored.Load().Parts[step.server].HasOlderRows) {
+	if err == nil && (g.cfg.Mode != replica.Mirror || t.stored.Load().Parts[step.server].HasOlderRows) {
 		err = t.sweep(ctx, step, olderRows{server: step.server, generation: generation, part: s.Table, scope: s.Scope})
 	}
 	if err != nil {
@@ -188,16 +188,16 @@ func (g *Target) Sweep(ctx context.Context, s *contract.Step, generation int64) 
 }
 
 // Truncate asks for a load, as a source does when a table of a merged table is truncated.
-func (*Target) Truncate(context.Context, *contract.Step) error { return contract.ErrNeedsLoad }
+func (*Target) Truncate(context.Context, *replica.Step) error { return replica.ErrNeedsLoad }
 
 // Rename refuses to archive the past rows of a part, since those of other servers are in the same table.
-func (g *Target) Rename(_ context.Context, s *contract.Step) error {
+func (g *Target) Rename(_ context.Context, s *replica.Step) error {
 	t, _ := g.tableOf(s.From.Name)
-	return &contract.BlockedError{Err: errors.New("new rows do not fit beside its past rows. " + t.adviseRename())}
+	return &replica.BlockedError{Err: errors.New("new rows do not fit beside its past rows. " + t.adviseRename())}
 }
 
 // Find finds rows of a part. No other part has their hashes, since those include the shard.
-func (g *Target) Find(ctx context.Context, of *contract.Table, wanted map[string]int) (map[string][]int64, error) {
+func (g *Target) Find(ctx context.Context, of *replica.Table, wanted map[string]int) (map[string][]int64, error) {
 	t, server := g.tableOf(of.Name)
 	if t.isDefining.Load() {
 		return nil, errDefining
@@ -208,8 +208,8 @@ func (g *Target) Find(ctx context.Context, of *contract.Table, wanted map[string
 	}
 
 	// A rebuild has given the table a key, so it no longer has hashes. The conflict makes the engine open the part again.
-	if whole.ColumnWith(contract.RoleHash) == nil {
-		return nil, contract.ErrConflict
+	if whole.ColumnWith(replica.RoleHash) == nil {
+		return nil, replica.ErrConflict
 	}
 
 	t.stepping.Lock()
@@ -226,13 +226,13 @@ func (g *Target) Find(ctx context.Context, of *contract.Table, wanted map[string
 }
 
 // IndexHashes builds the index of the shared table. That only lacks it if it was adopted from a pipeline with one server.
-func (g *Target) IndexHashes(ctx context.Context, of *contract.Table) error {
+func (g *Target) IndexHashes(ctx context.Context, of *replica.Table) error {
 	t, _ := g.tableOf(of.Name)
 	if t.isDefining.Load() {
 		return errDefining
 	}
 	whole, err := t.current()
-	if err != nil || whole.ColumnWith(contract.RoleHash) == nil {
+	if err != nil || whole.ColumnWith(replica.RoleHash) == nil {
 		return err
 	}
 
@@ -242,7 +242,7 @@ func (g *Target) IndexHashes(ctx context.Context, of *contract.Table) error {
 }
 
 // IsTaken reports whether an inspected table has the parts of another table than that of a topic.
-func (g *Target) IsTaken(name contract.Name, topic string) bool {
+func (g *Target) IsTaken(name replica.Name, topic string) bool {
 	t, _ := g.tableOf(name)
 	return t.isOfOtherStream(topic)
 }
@@ -250,7 +250,7 @@ func (g *Target) IsTaken(name contract.Name, topic string) bool {
 // AwaitsAlteration reports whether the next write of an inspected part would also alter its table. That is so if a task has
 // ended during an alteration, or before it has dropped the columns that no server has any more. A refusal to drop them
 // is not stored, so each task tries once. g may be nil.
-func (g *Target) AwaitsAlteration(name contract.Name) bool {
+func (g *Target) AwaitsAlteration(name replica.Name) bool {
 	if g == nil {
 		return false
 	}
@@ -262,12 +262,12 @@ func (g *Target) AwaitsAlteration(name contract.Name) bool {
 	return s.Altering != nil || t.withoutUnusedColumns(s) != nil
 }
 
-// Plan returns a [contract.BlockedError] if a part does not fit those for which Plan was called before.
-func (g *Target) Plan(name contract.Name, d *tablestream.Definition) error {
+// Plan returns a [replica.BlockedError] if a part does not fit those for which Plan was called before.
+func (g *Target) Plan(name replica.Name, d *tablestream.Definition) error {
 	t, _ := g.tableOf(name)
 	joined, err := g.join(t.planned, definitionOf(g.ofParts.Evolve(nil, d).Next))
 	if err != nil {
-		return &contract.BlockedError{Err: err}
+		return &replica.BlockedError{Err: err}
 	}
 	t.planned = joined
 	return nil
@@ -277,7 +277,7 @@ func (g *Target) Plan(name contract.Name, d *tablestream.Definition) error {
 //
 // A mirror whose columns do not fit shows as paused, so that it gets no load. It still reads its topic, and so notices if
 // its server takes the change back.
-func (g *Target) Amend(name contract.Name, d *tablestream.Definition, status *connectapi.TableStatus) {
+func (g *Target) Amend(name replica.Name, d *tablestream.Definition, status *connectapi.TableStatus) {
 	t, server := g.tableOf(name)
 	s := t.stored.Load()
 	if d == nil {

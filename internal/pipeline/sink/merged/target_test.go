@@ -9,11 +9,11 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
@@ -24,27 +24,27 @@ import (
 
 // fakeTarget has one table without rows. Like MySQL, it stores a state only after its DDL, and refuses to repeat that.
 type fakeTarget struct {
-	contract.Scanner
-	state   contract.State
+	replica.Scanner
+	state   replica.State
 	columns []string
 	failure error // of the next Write
 	crashes bool  // in the next Alter
 }
 
-func (*fakeTarget) Traits() contract.Traits       { return contract.Traits{} }
+func (*fakeTarget) Traits() replica.Traits        { return replica.Traits{} }
 func (*fakeTarget) ColumnName(name string) string { return name }
 
-func (*fakeTarget) ColumnType(c contract.Column) (string, table.Limits) {
+func (*fakeTarget) ColumnType(c replica.Column) (string, table.Limits) {
 	return c.Type.String(), table.Limits{}
 }
 
-func (f *fakeTarget) Inspect(context.Context, contract.Name) (bool, contract.State, error) {
+func (f *fakeTarget) Inspect(context.Context, replica.Name) (bool, replica.State, error) {
 	return f.columns != nil, f.state, nil
 }
 
-func (f *fakeTarget) Create(ctx context.Context, s *contract.Step) error { return f.Alter(ctx, s) }
+func (f *fakeTarget) Create(ctx context.Context, s *replica.Step) error { return f.Alter(ctx, s) }
 
-func (f *fakeTarget) Alter(ctx context.Context, s *contract.Step) error {
+func (f *fakeTarget) Alter(ctx context.Context, s *replica.Step) error {
 	var columns []string
 	for _, c := range s.Table.Columns {
 		columns = append(columns, c.Name)
@@ -60,24 +60,24 @@ func (f *fakeTarget) Alter(ctx context.Context, s *contract.Step) error {
 	return f.Write(ctx, s, nil)
 }
 
-func (f *fakeTarget) Write(_ context.Context, s *contract.Step, _ []*contract.Batch) (err error) {
+func (f *fakeTarget) Write(_ context.Context, s *replica.Step, _ []*replica.Batch) (err error) {
 	if err, f.failure = f.failure, nil; err == nil {
 		f.state = s.State
 	}
 	return err
 }
 
-func (f *fakeTarget) CheckColumns(_ context.Context, _ *contract.Table, columns []contract.Column) error {
-	if slices.ContainsFunc(columns, func(c contract.Column) bool { return !slices.Contains(f.columns, c.Name) }) {
+func (f *fakeTarget) CheckColumns(_ context.Context, _ *replica.Table, columns []replica.Column) error {
+	if slices.ContainsFunc(columns, func(c replica.Column) bool { return !slices.Contains(f.columns, c.Name) }) {
 		return tablescan.ErrAltered
 	}
 	return nil
 }
 
-var testConfig = contract.Config{Owner: "shop/id/copy", Mode: contract.Mirror, Servers: []string{"eu", "us"}}
+var testConfig = replica.Config{Owner: "shop/id/copy", Mode: replica.Mirror, Servers: []string{"eu", "us"}}
 
 // step returns a new task's target, and the next step on the part of a server, which has some columns besides its key.
-func (f *fakeTarget) step(t *testing.T, server string, columns ...string) (*Target, *contract.Step) {
+func (f *fakeTarget) step(t *testing.T, server string, columns ...string) (*Target, *replica.Step) {
 	d := &tablestream.Definition{Key: []int{0, 1}}
 	for _, name := range append([]string{streamspec.ShardColumn, "id"}, columns...) {
 		schema := tablestream.Schema{Schema: connectapi.StringSchema}
@@ -85,13 +85,13 @@ func (f *fakeTarget) step(t *testing.T, server string, columns ...string) (*Targ
 	}
 
 	g, topic := New(testConfig, abilities.Of(f)), "shop.id."+server+".table.shop.orders"
-	name := g.NameOf(contract.Name{Table: "orders"}, topic)
+	name := g.NameOf(replica.Name{Table: "orders"}, topic)
 	shape := shapes.NewDesigner(testConfig, abilities.Of(f), f.Traits()).Evolve(nil, d).Next
 	_, found, err := g.Inspect(t.Context(), name)
 	must(t, err)
 	data, err := tablestate.Encode(tablestate.State{Owner: testConfig.Owner, Mode: testConfig.Mode, Topic: topic, Live: shape})
 	must(t, err)
-	return g, &contract.Step{Table: &contract.Table{Name: name}, State: contract.State{Revision: found.Revision + 1, Data: data}}
+	return g, &replica.Step{Table: &replica.Table{Name: name}, State: replica.State{Revision: found.Revision + 1, Data: data}}
 }
 
 func must(t *testing.T, err error) {
@@ -163,12 +163,12 @@ func TestAllServersLearnThatTheirTableWasRolledBack(t *testing.T) {
 	g, first := f.step(t, "eu")
 	_, second := f.step(t, "us")
 
-	f.failure = contract.ErrNeedsLoad
+	f.failure = replica.ErrNeedsLoad
 	firstErr, secondErr := g.Write(t.Context(), first, nil), g.Write(t.Context(), second, nil)
 
 	stored, err := decodeState(f.state.Data)
 	must(t, err)
-	if !errors.Is(firstErr, contract.ErrNeedsLoad) || !errors.Is(secondErr, contract.ErrConflict) ||
+	if !errors.Is(firstErr, replica.ErrNeedsLoad) || !errors.Is(secondErr, replica.ErrConflict) ||
 		len(stored.unloaded()) != 2 {
 		t.Errorf("the writes give %v and %v, and the state is %s", firstErr, secondErr, f.state.Data)
 	}
@@ -194,18 +194,18 @@ func TestAPartWhoseLoadCameTooEarlyHasNotFailedOnceTheServersFit(t *testing.T) {
 // fakeReplacer has one index in each table. It panics if it is asked to keep constraints.
 type fakeReplacer struct {
 	fakeTarget
-	contract.Replacer
+	replica.Replacer
 }
 
-func (*fakeReplacer) ListParts(_ context.Context, name contract.Name) (map[string]string, error) {
+func (*fakeReplacer) ListParts(_ context.Context, name replica.Name) (map[string]string, error) {
 	return map[string]string{"the index": name.Table}, nil
 }
 
 func TestACopySeesTheIndexesOfTheSharedTable(t *testing.T) {
 	g := New(testConfig, abilities.Of(&fakeReplacer{}))
-	name := g.NameOf(contract.Name{Table: "orders"}, "shop.id.eu.table.shop.orders")
+	name := g.NameOf(replica.Name{Table: "orders"}, "shop.id.eu.table.shop.orders")
 
-	must(t, g.KeepConstraints(t.Context(), &contract.Table{Name: name}))
+	must(t, g.KeepConstraints(t.Context(), &replica.Table{Name: name}))
 	parts, err := g.ListParts(t.Context(), name)
 
 	if err != nil || parts["the index"] != "orders" {

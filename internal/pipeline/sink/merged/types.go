@@ -6,9 +6,9 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
@@ -29,23 +29,23 @@ func definitionOf(s *shapes.Shape) *tablestream.Definition {
 	return d
 }
 
-func withConversion(b *connectapi.Builder, c contract.Conversion) tablestream.Schema {
+func withConversion(b *connectapi.Builder, c replica.Conversion) tablestream.Schema {
 	if c.To != "" {
 		b.Parameter(convertedTo, c.To).Parameter(convertedZone, c.Zone)
 	}
 	return tablestream.Schema{Schema: b.MustBuild()}
 }
 
-func conversionIn(s *connectapi.Schema) (c contract.Conversion) {
+func conversionIn(s *connectapi.Schema) (c replica.Conversion) {
 	c.To, _ = s.Parameter(convertedTo)
 	c.Zone, _ = s.Parameter(convertedZone)
 	return c
 }
 
 // carriedConversions is the converter for the designer of the tables themselves.
-type carriedConversions struct{ contract.Converter }
+type carriedConversions struct{ replica.Converter }
 
-func (carriedConversions) ConversionOf(_ tablestream.ColumnName, t *table.Type, _ contract.Lineage) contract.Conversion {
+func (carriedConversions) ConversionOf(_ tablestream.ColumnName, t *table.Type, _ replica.Lineage) replica.Conversion {
 	return conversionIn(t.Schema)
 }
 

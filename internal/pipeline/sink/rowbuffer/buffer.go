@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 )
 
 // entryOverhead is about what an entry takes in memory beside its row.
@@ -24,7 +24,7 @@ type Buffer struct {
 	byKey   map[string]int
 	others  []int // the columns that are not part of the key
 
-	Spool                     contract.Spool // has earlier rows whose keys are new; nil if there are none. There are no entries beside it
+	Spool                     replica.Spool // has earlier rows whose keys are new; nil if there are none. There are no entries beside it
 	SpooledRows, SpooledBytes int
 	IsSealed                  bool // a commit of the spool has failed, and must be repeated before anything is added
 	IsSpoolRefused            bool
@@ -40,11 +40,11 @@ type Buffer struct {
 }
 
 type entry struct {
-	op       contract.Op
+	op       replica.Op
 	from, to int   // in data
 	missing  []int // of Patch, in ascending order
 
-	unchanged []int // of Upsert: the columns that have the values of the target's row, see [contract.Batch.Unchanged]
+	unchanged []int // of Upsert: the columns that have the values of the target's row, see [replica.Batch.Unchanged]
 }
 
 // NewBuffer returns an empty buffer for the rows of an encoder.
@@ -78,7 +78,7 @@ func (b *Buffer) addLoaded() {
 }
 
 // add takes the row at the end of data, which begins at from.
-func (b *Buffer) add(op contract.Op, from int, missing []int) {
+func (b *Buffer) add(op replica.Op, from int, missing []int) {
 	b.addEntry(entry{op: op, from: from, to: len(b.data), missing: missing})
 }
 
@@ -97,7 +97,7 @@ func (b *Buffer) addEntry(e entry) {
 	earlier := b.entries[index]
 	e.unchanged = slices.DeleteFunc(e.unchanged, func(column int) bool { return !slices.Contains(earlier.unchanged, column) })
 
-	if e.op == contract.Patch {
+	if e.op == replica.Patch {
 		e = b.merge(earlier, e)
 	}
 	b.entries[index] = e
@@ -105,10 +105,10 @@ func (b *Buffer) addEntry(e entry) {
 
 // merge returns the entry that has the effect of an earlier one and a patch.
 func (b *Buffer) merge(earlier, patch entry) entry {
-	if earlier.op == contract.Delete {
+	if earlier.op == replica.Delete {
 		// The row was deleted, so there are no values for the patch to keep. It becomes a whole row, with null in its missing
 		// columns.
-		return entry{op: contract.Upsert, from: patch.from, to: patch.to}
+		return entry{op: replica.Upsert, from: patch.from, to: patch.to}
 	}
 
 	merged := entry{op: earlier.op, from: len(b.data)}
@@ -130,17 +130,17 @@ func (b *Buffer) merge(earlier, patch entry) entry {
 }
 
 // Batches returns the rows. Deletes are first, since they may free values that a user's unique index needs.
-func (b *Buffer) Batches() ([]*contract.Batch, error) {
-	var batches []*contract.Batch
+func (b *Buffer) Batches() ([]*replica.Batch, error) {
+	var batches []*replica.Batch
 	type group struct {
-		op      contract.Op
+		op      replica.Op
 		missing string
 	}
-	groups := map[group]*contract.Batch{}
+	groups := map[group]*replica.Batch{}
 
-	batchFor := func(op contract.Op, missing []int) (*contract.Batch, error) {
+	batchFor := func(op replica.Op, missing []int) (*replica.Batch, error) {
 		g := group{op: op}
-		if op == contract.Patch {
+		if op == replica.Patch {
 			g.missing = fmt.Sprint(missing)
 		}
 		if groups[g] == nil {
@@ -154,7 +154,7 @@ func (b *Buffer) Batches() ([]*contract.Batch, error) {
 	}
 
 	if len(b.loaded) > 0 {
-		batch, err := batchFor(contract.Append, nil)
+		batch, err := batchFor(replica.Append, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -162,10 +162,10 @@ func (b *Buffer) Batches() ([]*contract.Batch, error) {
 	}
 
 	for _, e := range b.entries {
-		if e.op == contract.Delete {
+		if e.op == replica.Delete {
 			e.missing = b.others
-		} else if e.op == contract.Patch && len(e.missing) == 0 {
-			e.op = contract.Upsert
+		} else if e.op == replica.Patch && len(e.missing) == 0 {
+			e.op = replica.Upsert
 		}
 		batch, err := batchFor(e.op, e.missing)
 		if err != nil {
@@ -186,7 +186,7 @@ func (b *Buffer) Batches() ([]*contract.Batch, error) {
 		}
 	}
 
-	slices.SortStableFunc(batches, func(x, y *contract.Batch) int { return int(y.Op) - int(x.Op) })
+	slices.SortStableFunc(batches, func(x, y *replica.Batch) int { return int(y.Op) - int(x.Op) })
 	return batches, nil
 }
 

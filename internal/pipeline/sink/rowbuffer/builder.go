@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
@@ -20,7 +20,7 @@ type Builder struct {
 	Hidden  []int // the columns whose values must not be written
 	Losses  Losses
 
-	NotesUnchanged bool // the batches get [contract.Batch.Unchanged]
+	NotesUnchanged bool // the batches get [replica.Batch.Unchanged]
 
 	Takes func(*streamformat.Change) bool // nil: the table takes all changes
 
@@ -41,10 +41,10 @@ func (rb *Builder) AddBlock(r *streamformat.Record) error {
 		}
 
 		switch {
-		case rb.State.Mode == contract.History:
+		case rb.State.Mode == replica.History:
 			err = rb.addEvent(streamformat.Read, r.Millis, nil)
 		case mayOverlap:
-			err = rb.add(contract.Upsert, nil)
+			err = rb.add(replica.Upsert, nil)
 		default:
 			rb.identify()
 			err = rb.addNew()
@@ -84,7 +84,7 @@ func (rb *Builder) readLoadedRow(in *connectapi.Reader, hasOriginals bool) error
 // columns that replicas add from it, except for their numbers.
 func (rb *Builder) addUsualRows(in *connectapi.Reader) error {
 	enc, b := rb.Encoder, rb.Buffer
-	firstOfTail, id := enc.headColumns, enc.indexOf(contract.RoleID)
+	firstOfTail, id := enc.headColumns, enc.indexOf(replica.RoleID)
 	if id == firstOfTail {
 		firstOfTail++
 	} else if id != none {
@@ -149,7 +149,7 @@ func (rb *Builder) AddChanges(r *streamformat.Record) error {
 // that were left free before the load's truncation. In the mode soft_delete, the load has marked all such rows as deleted.
 func (rb *Builder) addEarlyChange(c *streamformat.Change, millis int64) error {
 	s := rb.State
-	if s.Mode == contract.History {
+	if s.Mode == replica.History {
 		lastID := s.LastID
 		s.LastID = s.Load.EarlyID
 		err := rb.addChange(c, millis)
@@ -168,7 +168,7 @@ func (rb *Builder) addEarlyChange(c *streamformat.Change, millis int64) error {
 	from := len(rb.Buffer.data)
 	err := rb.encode(true)
 	if err == nil {
-		rb.Buffer.add(contract.Append, from, nil)
+		rb.Buffer.add(replica.Append, from, nil)
 	}
 	return err
 }
@@ -201,7 +201,7 @@ func (rb *Builder) addChange(c *streamformat.Change, millis int64) error {
 	}
 
 	switch hasKey, isDelete := len(rb.Encoder.Shape.SourceKey) > 0, c.Op == streamformat.Delete; {
-	case rb.State.Mode == contract.History:
+	case rb.State.Mode == replica.History:
 		return rb.addEvent(c.Op, millis, c.Unavailable)
 	case hasKey && isDelete:
 		return rb.addDelete()
@@ -210,13 +210,13 @@ func (rb *Builder) addChange(c *streamformat.Change, millis int64) error {
 	case !hasKey:
 		hash := string(rb.identify())
 		rb.Buffer.inserted[hash] = append(rb.Buffer.inserted[hash], rb.State.LastID)
-		return rb.add(contract.Append, nil)
+		return rb.add(replica.Append, nil)
 	case len(c.Unavailable) > 0:
 		return rb.addPatch(c.Unavailable)
 	case len(c.Unchanged) > 0 && rb.NotesUnchanged:
 		return rb.addUpdate(slices.Clone(c.Unchanged))
 	}
-	return rb.add(contract.Upsert, nil)
+	return rb.add(replica.Upsert, nil)
 }
 
 // addUpdate adds the present row as an upsert in which some columns are unchanged.
@@ -224,7 +224,7 @@ func (rb *Builder) addUpdate(unchanged []int) error {
 	from := len(rb.Buffer.data)
 	err := rb.encode(false)
 	if err == nil {
-		rb.Buffer.addEntry(entry{op: contract.Upsert, from: from, to: len(rb.Buffer.data), unchanged: unchanged})
+		rb.Buffer.addEntry(entry{op: replica.Upsert, from: from, to: len(rb.Buffer.data), unchanged: unchanged})
 	}
 	return err
 }
@@ -236,33 +236,33 @@ func (rb *Builder) identify() (hash []byte) {
 	}
 
 	rb.State.LastID++
-	rb.Encoder.setInt(contract.RoleID, rb.State.LastID)
+	rb.Encoder.setInt(replica.RoleID, rb.State.LastID)
 
 	// Some tables without a key have no column for hashes, such as those of a one-off copy.
-	if rb.Encoder.indexOf(contract.RoleHash) == none {
+	if rb.Encoder.indexOf(replica.RoleHash) == none {
 		return nil
 	}
 
 	hash = rb.Encoder.hash()
-	rb.Encoder.set(contract.RoleHash, hash)
+	rb.Encoder.set(replica.RoleHash, hash)
 	return hash
 }
 
 // encode appends the present row to the buffer's data.
 func (rb *Builder) encode(isDeleted bool) (err error) {
 	enc := rb.Encoder
-	if rb.State.Mode == contract.SoftDelete {
-		enc.set(contract.RoleDeleted, connectapi.AppendBool(nil, isDeleted))
-		enc.setInt(contract.RoleGeneration, rb.State.Generation)
+	if rb.State.Mode == replica.SoftDelete {
+		enc.set(replica.RoleDeleted, connectapi.AppendBool(nil, isDeleted))
+		enc.setInt(replica.RoleGeneration, rb.State.Generation)
 	}
-	enc.set(contract.RoleSyncedAt, rb.Buffer.Stamp)
+	enc.set(replica.RoleSyncedAt, rb.Buffer.Stamp)
 	if rb.Buffer.data, err = enc.appendRow(rb.Buffer.data); err != nil || len(enc.lost) == 0 {
 		return err
 	}
 	return rb.settleLosses()
 }
 
-func (rb *Builder) add(op contract.Op, missing []int) error {
+func (rb *Builder) add(op replica.Op, missing []int) error {
 	from := len(rb.Buffer.data)
 	err := rb.encode(false)
 	if err == nil {
@@ -274,7 +274,7 @@ func (rb *Builder) add(op contract.Op, missing []int) error {
 // addNew adds the present row as one whose key is new, and that no change in the buffer will name.
 func (rb *Builder) addNew() error {
 	if len(rb.Buffer.entries) > 0 {
-		return rb.add(contract.Append, nil)
+		return rb.add(replica.Append, nil)
 	}
 
 	err := rb.encode(false)
@@ -290,10 +290,10 @@ func (rb *Builder) addDelete() error {
 	switch err := rb.encode(true); {
 	case err != nil:
 		return err
-	case rb.State.Mode == contract.SoftDelete:
-		rb.Buffer.add(contract.Patch, from, rb.Encoder.allBut(contract.RoleDeleted, contract.RoleGeneration, contract.RoleSyncedAt))
+	case rb.State.Mode == replica.SoftDelete:
+		rb.Buffer.add(replica.Patch, from, rb.Encoder.allBut(replica.RoleDeleted, replica.RoleGeneration, replica.RoleSyncedAt))
 	default:
-		rb.Buffer.add(contract.Delete, from, nil)
+		rb.Buffer.add(replica.Delete, from, nil)
 	}
 	return nil
 }
@@ -302,17 +302,17 @@ func (rb *Builder) addDelete() error {
 func (rb *Builder) addEvent(op streamformat.Op, millis int64, unavailable []int) error {
 	enc := rb.Encoder
 	rb.State.LastID++
-	enc.setInt(contract.RoleID, rb.State.LastID)
+	enc.setInt(replica.RoleID, rb.State.LastID)
 	enc.op[0] = byte(op)
-	enc.set(contract.RoleOp, enc.op[:])
-	enc.setInt(contract.RoleTime, millis)
+	enc.set(replica.RoleOp, enc.op[:])
+	enc.setInt(replica.RoleTime, millis)
 
 	if len(unavailable) > 0 {
 		var names []string
 		for _, column := range unavailable {
 			names = append(names, enc.Columns[column].Name)
 		}
-		enc.set(contract.RoleUnavailable, []byte(strings.Join(names, ",")))
+		enc.set(replica.RoleUnavailable, []byte(strings.Join(names, ",")))
 	}
 	return rb.addNew()
 }
@@ -339,7 +339,7 @@ func (rb *Builder) deleteEqualRow() error {
 
 func (rb *Builder) deleteByID(id int64) error {
 	rb.Encoder.clearRow()
-	rb.Encoder.setInt(contract.RoleID, id)
+	rb.Encoder.setInt(replica.RoleID, id)
 	return rb.addDelete()
 }
 
@@ -398,14 +398,14 @@ func takeIDs(byHash map[string][]int64, hash string, count int) []int64 {
 func (rb *Builder) deleteByValues() error {
 	// The row gets a number only so that the buffer can tell it from equal rows. The target finds it by its values.
 	rb.identify()
-	return rb.add(contract.DeleteEqual, nil)
+	return rb.add(replica.DeleteEqual, nil)
 }
 
 // AddTruncation adds the row to a history after which all earlier rows are gone. mark is GapMark or empty.
 func (rb *Builder) AddTruncation(r *streamformat.Record, mark string) error {
 	rb.Encoder.clearRow()
 	if mark != "" {
-		rb.Encoder.set(contract.RoleUnavailable, []byte(mark))
+		rb.Encoder.set(replica.RoleUnavailable, []byte(mark))
 	}
 	return rb.addEvent(truncated, r.Millis, nil)
 }

@@ -5,20 +5,20 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
 // Encoder encodes the rows of a shape.
 type Encoder struct {
-	*contract.Table
+	*replica.Table
 	Shape   *shapes.Shape
-	Casts   []*columntypes.Cast     // for each column; nil unless the engine converts its values
-	keeper  contract.OriginalKeeper // nil if the target stores no originals
+	Casts   []*columntypes.Cast    // for each column; nil unless the engine converts its values
+	keeper  replica.OriginalKeeper // nil if the target stores no originals
 	fitters []*table.Fitter
 	whole   *table.RowFitter // for the source's columns; nil if one has a cast
 	byID    []int            // the indexes of the source's columns, in the order of their ids
@@ -33,11 +33,11 @@ type Encoder struct {
 	originals   tablestream.Originals // those that the target stores
 	lost        []lostValue           // the values that its cells do not hold
 
-	parts map[string]*contract.Batch // without rows, by the columns that they lack
+	parts map[string]*replica.Batch // without rows, by the columns that they lack
 }
 
 // NewEncoder returns the encoder for a shape. It gives the table its Columns and its Schema.
-func NewEncoder(target *abilities.Target, t *contract.Table, s *shapes.Shape) (*Encoder, error) {
+func NewEncoder(target *abilities.Target, t *replica.Table, s *shapes.Shape) (*Encoder, error) {
 	casts, err := s.NewCasts()
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func NewEncoder(target *abilities.Target, t *contract.Table, s *shapes.Shape) (*
 		keeper:   target.OriginalKeeper,
 		integers: make([][]byte, len(s.Columns)),
 		values:   make([]connectapi.Value, len(s.Columns)),
-		parts:    map[string]*contract.Batch{},
+		parts:    map[string]*replica.Batch{},
 	}
 
 	for i, stored := range s.Columns {
@@ -82,8 +82,8 @@ func NewEncoder(target *abilities.Target, t *contract.Table, s *shapes.Shape) (*
 }
 
 // LimitsOf returns which values a column of a table can't hold.
-func LimitsOf(target contract.Target, t *contract.Table, c contract.Column) table.Limits {
-	_, limits := target.ColumnType(contract.Column{ID: c.ID, Name: c.Name, Type: c.Type, Role: c.Role, IsKey: c.IsKey})
+func LimitsOf(target replica.Target, t *replica.Table, c replica.Column) table.Limits {
+	_, limits := target.ColumnType(replica.Column{ID: c.ID, Name: c.Name, Type: c.Type, Role: c.Role, IsKey: c.IsKey})
 
 	// The user has chosen the column's type. That may be a text, which holds any JSON, so the limits of the target's own JSON
 	// type do not apply.
@@ -94,14 +94,14 @@ func LimitsOf(target contract.Target, t *contract.Table, c contract.Column) tabl
 }
 
 // part returns an empty batch with all columns but some.
-func (enc *Encoder) part(missing []int) (contract.Batch, error) {
+func (enc *Encoder) part(missing []int) (replica.Batch, error) {
 	const maxParts = 256
 	id := fmt.Sprint(missing)
 	if b := enc.parts[id]; b != nil {
 		return *b, nil
 	}
 
-	var b contract.Batch
+	var b replica.Batch
 	schema := connectapi.NewStruct("")
 	for i, c := range enc.Columns {
 		if !slices.Contains(missing, i) {
@@ -121,17 +121,17 @@ func (enc *Encoder) part(missing []int) (contract.Batch, error) {
 	return b, nil
 }
 
-// FillWith returns a [contract.Step.Fill] with a value for the column that has a role.
-func (enc *Encoder) FillWith(role contract.Role, encoded []byte) (*contract.Batch, error) {
+// FillWith returns a [replica.Step.Fill] with a value for the column that has a role.
+func (enc *Encoder) FillWith(role replica.Role, encoded []byte) (*replica.Batch, error) {
 	i := enc.indexOf(role)
 	c := enc.Columns[i]
 	row, _, err := enc.fitters[i].Append(nil, connectapi.NewValue(enc.Shape.Columns[i].Schema.Schema, encoded))
 	schema := connectapi.NewStruct("").Field(c.Name, c.Type.Schema).MustBuild()
-	return &contract.Batch{Op: contract.Patch, Columns: []contract.Column{c}, Schema: schema, Rows: [][]byte{row}}, err
+	return &replica.Batch{Op: replica.Patch, Columns: []replica.Column{c}, Schema: schema, Rows: [][]byte{row}}, err
 }
 
 // allBut returns the indexes of the columns that are neither part of the key nor have one of some roles.
-func (enc *Encoder) allBut(roles ...contract.Role) (indexes []int) {
+func (enc *Encoder) allBut(roles ...replica.Role) (indexes []int) {
 	for i, c := range enc.Columns {
 		if !c.IsKey && !slices.Contains(roles, c.Role) {
 			indexes = append(indexes, i)
@@ -188,21 +188,21 @@ func (enc *Encoder) readKey(in *connectapi.Reader) {
 }
 
 // set sets the row's column with a role, if there is one.
-func (enc *Encoder) set(role contract.Role, encoded []byte) {
+func (enc *Encoder) set(role replica.Role, encoded []byte) {
 	if i := enc.indexOf(role); i != none {
 		enc.values[i] = connectapi.NewValue(enc.Shape.Columns[i].Schema.Schema, encoded)
 	}
 }
 
 // setInt is like set for an integer.
-func (enc *Encoder) setInt(role contract.Role, n int64) {
+func (enc *Encoder) setInt(role replica.Role, n int64) {
 	if i := enc.indexOf(role); i != none {
 		enc.integers[i] = connectapi.AppendInt(enc.integers[i][:0], n)
 		enc.values[i] = connectapi.NewValue(enc.Shape.Columns[i].Schema.Schema, enc.integers[i])
 	}
 }
 
-func (enc *Encoder) indexOf(role contract.Role) int {
+func (enc *Encoder) indexOf(role replica.Role) int {
 	for i := len(enc.Columns) - 1; i >= len(enc.byID); i-- {
 		if enc.Columns[i].Role == role {
 			return i

@@ -4,12 +4,12 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // KeyOf returns the canonical texts of the key in a row of one of the encoder's batches.
-func (enc *Encoder) KeyOf(b *contract.Batch, row []byte) tablescan.Tuple {
+func (enc *Encoder) KeyOf(b *replica.Batch, row []byte) tablescan.Tuple {
 	texts, in := make([][]byte, len(enc.Key)), connectapi.NewReader(row)
 	for i, found := 0, 0; i < len(b.Columns) && found < len(texts); i++ {
 		c := &b.Columns[i]
@@ -22,10 +22,10 @@ func (enc *Encoder) KeyOf(b *contract.Batch, row []byte) tablescan.Tuple {
 }
 
 // HashOf returns the column with RoleHash in a row of a batch, or "" if the batch has none.
-func HashOf(b *contract.Batch, row []byte) string {
+func HashOf(b *replica.Batch, row []byte) string {
 	in := connectapi.NewReader(row)
 	for _, c := range b.Columns {
-		if value := in.Value(c.Type.Schema); c.Role == contract.RoleHash {
+		if value := in.Value(c.Type.Schema); c.Role == replica.RoleHash {
 			return string(value.Encoded())
 		}
 	}
@@ -33,9 +33,9 @@ func HashOf(b *contract.Batch, row []byte) string {
 }
 
 // DeletesFor returns the batch that deletes some refused rows.
-func (enc *Encoder) DeletesFor(refused []contract.RefusedRow) (*contract.Batch, error) {
+func (enc *Encoder) DeletesFor(refused []replica.RefusedRow) (*replica.Batch, error) {
 	deletes, err := enc.part(enc.allBut())
-	deletes.Op = contract.Delete
+	deletes.Op = replica.Delete
 
 	for _, r := range refused {
 		key, in := []byte(nil), connectapi.NewReader(r.Row)

@@ -2,7 +2,7 @@ package rowbuffer
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
@@ -26,8 +26,8 @@ func (rb *Builder) AddNewRows(r *streamformat.Record) error {
 		}
 		if len(enc.Shape.SourceKey) == 0 {
 			s.LastID++
-			enc.setInt(contract.RoleID, s.LastID)
-			enc.set(contract.RoleHash, []byte{})
+			enc.setInt(replica.RoleID, s.LastID)
+			enc.set(replica.RoleHash, []byte{})
 		}
 		if err := rb.addNew(); err != nil {
 			return err

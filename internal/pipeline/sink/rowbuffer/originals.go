@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/originals"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // Losses says what a builder does with a value that its cell can't hold, if the table lacks the column _originals.
@@ -20,7 +20,7 @@ type Losses int
 // The ways to deal with such a value.
 const (
 	AskForColumn Losses = iota // return [ErrLacksOriginals]
-	Refuse                     // return a [contract.BlockedError]
+	Refuse                     // return a [replica.BlockedError]
 	Replace                    // write the row with the replacement
 )
 
@@ -50,7 +50,7 @@ func (rb *Builder) takeOriginals(sent tablestream.Originals) error {
 		case o.Loss == "":
 		case c.IsKey:
 			return keyError(c, o.Data)
-		case o.Loss == tablestream.LossOfHash && rb.Losses != AskForColumn && enc.indexOf(contract.RoleOriginals) == none:
+		case o.Loss == tablestream.LossOfHash && rb.Losses != AskForColumn && enc.indexOf(replica.RoleOriginals) == none:
 			// The user has given up the value itself, so its hash stops no table.
 		case enc.Casts[o.Column] != nil && o.Loss != tablestream.LossOfZero:
 			return enc.castError(o.Column, fmt.Errorf("its value %.40q would be replaced", o.Data))
@@ -82,13 +82,13 @@ func (enc *Encoder) FormsOf(column int) tablestream.Forms {
 func (rb *Builder) settleLosses() error {
 	enc := rb.Encoder
 	switch first := enc.lost[0]; {
-	case enc.indexOf(contract.RoleOriginals) != none, rb.Losses == Replace:
+	case enc.indexOf(replica.RoleOriginals) != none, rb.Losses == Replace:
 	case rb.Losses == AskForColumn:
 		return ErrLacksOriginals
 	case rb.Losses == Refuse:
 		reason, _, _ := strings.Cut(first.reason, ", and has ")
 		reason, _, _ = strings.Cut(reason, ", so its ")
-		return &contract.BlockedError{Err: fmt.Errorf("%s, but the row with %s has such a value. Correct the row. To have the "+
+		return &replica.BlockedError{Err: fmt.Errorf("%s, but the row with %s has such a value. Correct the row. To have the "+
 			"target replace such values, add --allow-replaced, or set allow_replaced for the target in the pipeline file",
 			reason, enc.describeRow())}
 	}
@@ -119,7 +119,7 @@ func (rb *Builder) addPatch(unavailable []int) error {
 	}
 
 	missing := slices.Clone(unavailable)
-	switch at, s := enc.indexOf(contract.RoleOriginals), rb.State; {
+	switch at, s := enc.indexOf(replica.RoleOriginals), rb.State; {
 	case at == none || !keepsSome:
 	case !changesSome:
 		missing = append(missing, at)
@@ -128,7 +128,7 @@ func (rb *Builder) addPatch(unavailable []int) error {
 	default:
 		s.NeedResync(errUnknownOriginals.Error())
 	}
-	rb.Buffer.add(contract.Patch, from, missing)
+	rb.Buffer.add(replica.Patch, from, missing)
 	return nil
 }
 
@@ -147,9 +147,9 @@ func (enc *Encoder) appendLost(dst []byte) []byte {
 
 // keyError returns the error for a value in a key that the target would change. Another row may have the changed value, now or
 // later, and the two would become one.
-func keyError(c *contract.Column, value []byte) error {
+func keyError(c *replica.Column, value []byte) error {
 	described := "the value '" + strings.Trim(fmt.Sprintf("%.200q", value), `"`) + "'"
-	return &contract.BlockedError{Err: fmt.Errorf("the column %s of its key has %s, which the target can't hold, so different "+
+	return &replica.BlockedError{Err: fmt.Errorf("the column %s of its key has %s, which the target can't hold, so different "+
 		"rows could become one. Change that value in the source, or leave its row out with where in the table's rule",
 		c.Name, described)}
 }
@@ -157,7 +157,7 @@ func keyError(c *contract.Column, value []byte) error {
 // appendField appends the field of one column of the present row.
 func (enc *Encoder) appendField(dst []byte, column int) ([]byte, error) {
 	c, v := &enc.Columns[column], enc.values[column]
-	if c.Role == contract.RoleOriginals {
+	if c.Role == replica.RoleOriginals {
 		return enc.appendLost(dst), nil
 	}
 	if _, isStandIn := enc.originals.Of(column); isStandIn && c.IsKey {

@@ -5,15 +5,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
 func TestAValueThatACastWouldLoseStopsItsTable(t *testing.T) {
 	rb := &Builder{Encoder: &Encoder{
-		Table: &contract.Table{Columns: make([]contract.Column, 1)},
+		Table: &replica.Table{Columns: make([]replica.Column, 1)},
 		Shape: &shapes.Shape{Columns: make([]shapes.Column, 1)},
 		Casts: []*columntypes.Cast{{}},
 	}}

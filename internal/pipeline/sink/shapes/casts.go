@@ -6,26 +6,26 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // withCast returns a column with the conversion that the engine itself should make.
-func (ds *Designer) withCast(source contract.Name, c Column) Column {
-	c.Conversion, c.CastTo = contract.Conversion{}, tablestream.Schema{}
-	for _, rule := range contract.CastsOf(&ds.cfg) {
+func (ds *Designer) withCast(source replica.Name, c Column) Column {
+	c.Conversion, c.CastTo = replica.Conversion{}, tablestream.Schema{}
+	for _, rule := range replica.CastsOf(&ds.cfg) {
 		if columntypes.Matches(rule, source, tablestream.Column{Name: c.Source, RenamedFrom: c.RenamedFrom, Schema: c.Schema}) {
 			to, _ := columntypes.Parse(rule.To) // the types were checked when the configuration was read
-			c.Conversion, c.CastTo.Schema = contract.Conversion{To: rule.To, Zone: rule.Zone}, ds.castSchema(c, to.Schema)
+			c.Conversion, c.CastTo.Schema = replica.Conversion{To: rule.To, Zone: rule.Zone}, ds.castSchema(c, to.Schema)
 			break
 		}
 	}
 	return c
 }
 
-// castSchema returns the schema that a [contract.Customizer] would have seen, and made of it, if the source had the chosen type.
+// castSchema returns the schema that a [replica.Customizer] would have seen, and made of it, if the source had the chosen type.
 func (ds *Designer) castSchema(c Column, chosen *connectapi.Schema) *connectapi.Schema {
 	if ds.target.Customizer == nil {
 		return chosen
@@ -68,14 +68,14 @@ func (s *Shape) NewCasts() ([]*columntypes.Cast, error) {
 
 // CheckCasts returns a *BlockedError if a column of a definition can't be converted to the type that a user has chosen.
 func (ds *Designer) CheckCasts(d *tablestream.Definition) error {
-	if len(contract.CastsOf(&ds.cfg)) == 0 {
+	if len(replica.CastsOf(&ds.cfg)) == 0 {
 		return nil
 	}
 
 	casts, err := ds.Evolve(nil, d).Next.NewCasts()
 	for i, cast := range casts {
 		if cast != nil && cast.Problem != nil {
-			return &contract.BlockedError{Err: fmt.Errorf("column %s: %w. Correct its entry under types", d.Columns[i].Name, cast.Problem)}
+			return &replica.BlockedError{Err: fmt.Errorf("column %s: %w. Correct its entry under types", d.Columns[i].Name, cast.Problem)}
 		}
 	}
 	return err

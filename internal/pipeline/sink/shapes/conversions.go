@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // A user may choose the types of some columns, and a foreign key then needs the type of its parent. Only the structure of a
@@ -16,20 +16,20 @@ import (
 // A column that gets another conversion is treated like one whose type the source has changed.
 
 // NoteLineages remembers the lineages in the structure of a table, which may be nil.
-func (ds *Designer) NoteLineages(table contract.Name, s *tablestream.Structure) {
+func (ds *Designer) NoteLineages(table replica.Name, s *tablestream.Structure) {
 	if s == nil {
 		return
 	}
 
-	lineages := map[string]contract.Lineage{}
+	lineages := map[string]replica.Lineage{}
 	for _, c := range s.Columns {
 		if len(c.Parents) > 0 || c.Identity != "" {
-			lineages[c.Name] = contract.Lineage{Parents: c.Parents, IsCounted: c.Identity != "" || c.RefersToIdentity}
+			lineages[c.Name] = replica.Lineage{Parents: c.Parents, IsCounted: c.Identity != "" || c.RefersToIdentity}
 		}
 	}
 
 	if ds.lineages == nil || len(ds.lineages) > connectapi.MaxTables {
-		ds.lineages = map[contract.Name]map[string]contract.Lineage{}
+		ds.lineages = map[replica.Name]map[string]replica.Lineage{}
 	}
 	ds.lineages[table] = lineages
 }
@@ -40,7 +40,7 @@ func (ds *Designer) Converts() bool {
 }
 
 // converted returns a column of a shape with the conversion that it should have now.
-func (ds *Designer) converted(s *Shape, source contract.Name, c Column) Column {
+func (ds *Designer) converted(s *Shape, source replica.Name, c Column) Column {
 	converter := ds.target.Converter
 	if converter == nil {
 		return ds.withCast(source, c)
@@ -52,7 +52,7 @@ func (ds *Designer) converted(s *Shape, source contract.Name, c Column) Column {
 	}
 
 	name, t := tablestream.ColumnName{Table: source, Column: c.Source}, table.TypeOf(c.Schema.Schema)
-	conversionWith := func(l contract.Lineage) contract.Conversion {
+	conversionWith := func(l replica.Lineage) replica.Conversion {
 		// The column's name before a rule renamed it counts as a parent, so that a user's entry for that name matches too.
 		if c.RenamedFrom != "" {
 			l.Parents = append(slices.Clip(l.Parents), tablestream.ColumnName{Table: source, Column: c.RenamedFrom})
@@ -61,8 +61,8 @@ func (ds *Designer) converted(s *Shape, source contract.Name, c Column) Column {
 	}
 
 	c.Conversion = conversionWith(c.Lineage)
-	if c.Conversion == conversionWith(contract.Lineage{}) {
-		c.Lineage = contract.Lineage{}
+	if c.Conversion == conversionWith(replica.Lineage{}) {
+		c.Lineage = replica.Lineage{}
 	}
 	return c
 }

@@ -1,23 +1,23 @@
 package shapes
 
 import (
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // Designer makes the shapes and the names of tables for one target. It only asks the target for names and types.
 type Designer struct {
-	cfg      contract.Config
+	cfg      replica.Config
 	target   *abilities.Target
-	traits   contract.Traits
-	lineages map[contract.Name]map[string]contract.Lineage // by the names of tables and columns in the source
+	traits   replica.Traits
+	lineages map[replica.Name]map[string]replica.Lineage // by the names of tables and columns in the source
 
 	addsGenerations bool // see WithGenerations
 }
 
 // NewDesigner returns the designer for a target.
-func NewDesigner(cfg contract.Config, target *abilities.Target, traits contract.Traits) *Designer {
+func NewDesigner(cfg replica.Config, target *abilities.Target, traits replica.Traits) *Designer {
 	return &Designer{cfg: cfg, target: target, traits: traits}
 }
 

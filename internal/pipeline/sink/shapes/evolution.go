@@ -6,34 +6,34 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
-var roleSchemas = map[contract.Role]*connectapi.Schema{
-	contract.RoleID:          connectapi.Int64Schema,
-	contract.RoleHash:        connectapi.StringSchema,
-	contract.RoleDeleted:     connectapi.NewSchema(connectapi.TypeBoolean).MustBuild(),
-	contract.RoleGeneration:  connectapi.Int64Schema,
-	contract.RoleOp:          connectapi.StringSchema,
-	contract.RoleTime:        connectapi.NewSchema(connectapi.TypeInt64).Name(connectapi.TimestampName).Version(1).MustBuild(),
-	contract.RoleUnavailable: connectapi.StringSchema,
-	contract.RoleSyncedAt:    connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.time.ZonedTimestamp").Version(1).MustBuild(),
-	contract.RoleOriginals:   connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.data.Json").Version(1).MustBuild(),
+var roleSchemas = map[replica.Role]*connectapi.Schema{
+	replica.RoleID:          connectapi.Int64Schema,
+	replica.RoleHash:        connectapi.StringSchema,
+	replica.RoleDeleted:     connectapi.NewSchema(connectapi.TypeBoolean).MustBuild(),
+	replica.RoleGeneration:  connectapi.Int64Schema,
+	replica.RoleOp:          connectapi.StringSchema,
+	replica.RoleTime:        connectapi.NewSchema(connectapi.TypeInt64).Name(connectapi.TimestampName).Version(1).MustBuild(),
+	replica.RoleUnavailable: connectapi.StringSchema,
+	replica.RoleSyncedAt:    connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.time.ZonedTimestamp").Version(1).MustBuild(),
+	replica.RoleOriginals:   connectapi.NewSchema(connectapi.TypeString).Name("io.debezium.data.Json").Version(1).MustBuild(),
 }
 
 // rolesOf returns the columns that a mode adds to a table.
-func rolesOf(mode string, hasKey bool) (roles []contract.Role) {
-	if mode == contract.History {
-		return []contract.Role{contract.RoleID, contract.RoleOp, contract.RoleTime, contract.RoleUnavailable}
+func rolesOf(mode string, hasKey bool) (roles []replica.Role) {
+	if mode == replica.History {
+		return []replica.Role{replica.RoleID, replica.RoleOp, replica.RoleTime, replica.RoleUnavailable}
 	}
 	if !hasKey {
-		roles = append(roles, contract.RoleID, contract.RoleHash)
+		roles = append(roles, replica.RoleID, replica.RoleHash)
 	}
-	if mode == contract.SoftDelete {
-		roles = append(roles, contract.RoleDeleted, contract.RoleGeneration)
+	if mode == replica.SoftDelete {
+		roles = append(roles, replica.RoleDeleted, replica.RoleGeneration)
 	}
 	return roles
 }
@@ -71,15 +71,15 @@ func (ds *Designer) Evolve(old *Shape, d *tablestream.Definition) evolution {
 	return e
 }
 
-// PlanAlter asks a [contract.Rebuilder] how a table gets from a shape, which may be nil, to the next one. If a mirror needs a
+// PlanAlter asks a [replica.Rebuilder] how a table gets from a shape, which may be nil, to the next one. If a mirror needs a
 // rebuild for that, it notes the load in the evolution.
-func (ds *Designer) PlanAlter(old *Shape, e *evolution) (p contract.AlterPlan) {
+func (ds *Designer) PlanAlter(old *Shape, e *evolution) (p replica.AlterPlan) {
 	if ds.target.Rebuilder == nil || old == nil {
 		return p
 	}
 
-	p = ds.target.Rebuilder.PlanAlter(&contract.Step{From: old.Table(), Table: e.Next.Table()})
-	if p.WhyRebuilt != "" && ds.cfg.Mode == contract.Mirror {
+	p = ds.target.Rebuilder.PlanAlter(&replica.Step{From: old.Table(), Table: e.Next.Table()})
+	if p.WhyRebuilt != "" && ds.cfg.Mode == replica.Mirror {
 		e.NeedLoad("%s", p.WhyRebuilt)
 	}
 	return p
@@ -137,7 +137,7 @@ func (ds *Designer) evolveUnnamed(old *Shape, d *tablestream.Definition) evoluti
 
 		// In the same epoch, a waiting column with the name of this one is another column.
 		isWaiting := (c.IsKept || old.Epoch != d.Epoch) && c.waitsIn(d)
-		if ds.cfg.Mode != contract.Mirror || ds.cfg.SchemaChanges == contract.KeepColumns || isWaiting {
+		if ds.cfg.Mode != replica.Mirror || ds.cfg.SchemaChanges == replica.KeepColumns || isWaiting {
 			c.IsKept, c.IsKey = true, false
 			e.Next.Columns = append(e.Next.Columns, c)
 		}
@@ -145,18 +145,18 @@ func (ds *Designer) evolveUnnamed(old *Shape, d *tablestream.Definition) evoluti
 
 	roles := rolesOf(ds.cfg.Mode, len(d.Key) > 0)
 	if ds.cfg.Copy != "" && ds.traits.CopiesPlainly {
-		roles = slices.DeleteFunc(roles, func(role contract.Role) bool { return role == contract.RoleHash })
+		roles = slices.DeleteFunc(roles, func(role replica.Role) bool { return role == replica.RoleHash })
 	}
 	if ds.addsGenerations {
-		roles = append(roles, contract.RoleGeneration)
+		roles = append(roles, replica.RoleGeneration)
 	}
 	if ds.cfg.HasSyncedAt {
-		if roles = append(roles, contract.RoleSyncedAt); !old.HasSyncedAt() {
+		if roles = append(roles, replica.RoleSyncedAt); !old.HasSyncedAt() {
 			e.NeedLoad("the table gets the column _synced_at")
 		}
 	}
 	if old.HasOriginals() && !e.Next.IsFull {
-		roles = append(roles, contract.RoleOriginals)
+		roles = append(roles, replica.RoleOriginals)
 	}
 	for _, role := range roles {
 		c := columnFor(role)
@@ -168,12 +168,12 @@ func (ds *Designer) evolveUnnamed(old *Shape, d *tablestream.Definition) evoluti
 	return e
 }
 
-func columnFor(role contract.Role) Column {
+func columnFor(role replica.Role) Column {
 	return Column{
 		Source: "_" + string(role),
 		Schema: tablestream.Schema{Schema: roleSchemas[role]},
 		Role:   role,
-		IsKey:  role == contract.RoleID,
+		IsKey:  role == replica.RoleID,
 	}
 }
 
@@ -185,19 +185,19 @@ func (ds *Designer) WithOriginals(s *Shape) *Shape {
 
 	next := *s
 	next.Columns = slices.Clone(s.Columns)
-	ds.addColumn(&next, columnFor(contract.RoleOriginals))
+	ds.addColumn(&next, columnFor(replica.RoleOriginals))
 	ds.nameColumns(next.Columns)
 	return &next
 }
 
 func (ds *Designer) findsRowsByHash(d *tablestream.Definition) bool {
-	return len(d.Key) == 0 && ds.cfg.Mode != contract.History
+	return len(d.Key) == 0 && ds.cfg.Mode != replica.History
 }
 
 // addSourceColumn adds a column of a definition to the next shape, in the place of the one that it was.
 func (ds *Designer) addSourceColumn(e *evolution, old *Shape, d *tablestream.Definition, index int) {
 	of := d.Columns[index]
-	c := Column{Source: of.Name, SourceID: of.ID, Schema: of.Schema, IsKey: ds.cfg.Mode != contract.History && slices.Contains(d.Key, index)}
+	c := Column{Source: of.Name, SourceID: of.ID, Schema: of.Schema, IsKey: ds.cfg.Mode != replica.History && slices.Contains(d.Key, index)}
 	c.RenamedFrom = of.RenamedFrom
 
 	at := old.predecessorOf(d, of)
@@ -215,7 +215,7 @@ func (ds *Designer) addSourceColumn(e *evolution, old *Shape, d *tablestream.Def
 	from, to := table.TypeOf(was.Schema.Schema), table.TypeOf(of.Schema.Schema)
 	identifiesRows := c.IsKey || ds.findsRowsByHash(d)
 	isWider := holdsAllOf(to, from) && (!identifiesRows || to.Scale == from.Scale && to.Unit == from.Unit)
-	if contract.NeedsOriginals(from) != contract.NeedsOriginals(to) && old.IsFull == e.Next.IsFull {
+	if replica.NeedsOriginals(from) != replica.NeedsOriginals(to) && old.IsFull == e.Next.IsFull {
 		e.NeedLoad("the values of column %s are written in another form from now on", of.Name)
 	}
 	if c.Conversion != was.Conversion {
@@ -228,8 +228,8 @@ func (ds *Designer) addSourceColumn(e *evolution, old *Shape, d *tablestream.Def
 
 	// The column keeps its identity if its values fit the new type, or if a load replaces them all. Otherwise it becomes a new
 	// column, so that the past rows keep their values in the old one.
-	var former *contract.Column
-	if isWider || ds.cfg.Mode == contract.Mirror {
+	var former *replica.Column
+	if isWider || ds.cfg.Mode == replica.Mirror {
 		c.ID, former = was.ID, new(old.Columns[at].Column())
 		if was.Source == of.Name {
 			c.Name = was.Name
@@ -291,7 +291,7 @@ func (c Column) nextNameIn(d *tablestream.Definition) string {
 func (ds *Designer) addColumn(s *Shape, c Column) { ds.addSuccessor(s, c, nil) }
 
 // addSuccessor is like addColumn for a column that takes the place of a former one, which may be nil.
-func (ds *Designer) addSuccessor(s *Shape, c Column, former *contract.Column) {
+func (ds *Designer) addSuccessor(s *Shape, c Column, former *replica.Column) {
 	if c.ID == 0 {
 		s.LastID++
 		c.ID = s.LastID

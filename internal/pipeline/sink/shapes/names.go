@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // WithSuffix returns a name and a suffix, with as much of the name as there is room for.
@@ -21,18 +21,18 @@ func (ds *Designer) WithSuffix(name, suffix string) string {
 
 // TableNames returns the names that a table may have, the better one first. The last has a hash, so that no other table gets
 // it. A name that had to be changed always has that, since it may be the real name of another table.
-func (ds *Designer) TableNames(source tablestream.Name) []contract.Name {
+func (ds *Designer) TableNames(source tablestream.Name) []replica.Name {
 	styled := ds.style().ApplyToTable(source)
 	plain := ds.target.TableName(styled)
 	if ds.WithSuffix(plain.Namespace, "") != plain.Namespace {
-		plain.Namespace = ds.WithSuffix(plain.Namespace, "_"+contract.Name{Namespace: source.Namespace}.Hash())
+		plain.Namespace = ds.WithSuffix(plain.Namespace, "_"+replica.Name{Namespace: source.Namespace}.Hash())
 	}
 
-	hashed := contract.Name{Namespace: plain.Namespace, Table: ds.WithSuffix(plain.Table, "_"+source.Hash())}
+	hashed := replica.Name{Namespace: plain.Namespace, Table: ds.WithSuffix(plain.Table, "_"+source.Hash())}
 	if !strings.EqualFold(ds.WithSuffix(plain.Table, ""), styled.Table) {
-		return []contract.Name{hashed}
+		return []replica.Name{hashed}
 	}
-	return []contract.Name{plain, hashed}
+	return []replica.Name{plain, hashed}
 }
 
 func (ds *Designer) style() namestyle.Style { return namestyle.Style(ds.cfg.Names) }

@@ -1,15 +1,15 @@
 package shapes
 
 import (
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
-// WithGenerations returns a designer whose mirrors also have the column with [contract.RoleGeneration].
+// WithGenerations returns a designer whose mirrors also have the column with [replica.RoleGeneration].
 func (ds *Designer) WithGenerations() *Designer {
 	marking := *ds
-	marking.addsGenerations = ds.cfg.Mode == contract.Mirror
+	marking.addsGenerations = ds.cfg.Mode == replica.Mirror
 	return &marking
 }
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // Shape is the stored description of a replica. The columns of the source are first, in the order of their definition.
@@ -40,16 +40,16 @@ type Column struct {
 	Source   string             `json:"source"` // its name there
 	SourceID string             `json:"source_id,omitempty"`
 	Schema   tablestream.Schema `json:"schema"`
-	Role     contract.Role      `json:"role,omitempty"`
+	Role     replica.Role       `json:"role,omitempty"`
 	IsKey    bool               `json:"key,omitempty"`
 	IsKept   bool               `json:"kept,omitempty"` // the source no longer has it
 
 	RenamedFrom string   `json:"renamed_from,omitempty"` // see tablestream.Column
 	FormerNames []string `json:"former_names,omitempty"` // in the source, for layouts and for the names in _unavailable
 
-	Conversion contract.Conversion `json:"conversion,omitzero"`
-	Lineage    contract.Lineage    `json:"lineage,omitzero"` // if the conversion depends on it
-	CastTo     tablestream.Schema  `json:"cast_to,omitzero"` // what the target sees, if the engine makes the conversion
+	Conversion replica.Conversion `json:"conversion,omitzero"`
+	Lineage    replica.Lineage    `json:"lineage,omitzero"` // if the conversion depends on it
+	CastTo     tablestream.Schema `json:"cast_to,omitzero"` // what the target sees, if the engine makes the conversion
 
 	Replaces Replacement `json:"replaces,omitzero"` // see hidden.go
 }
@@ -61,13 +61,13 @@ func (c Column) NameInRules() string { return cmp.Or(c.RenamedFrom, c.Source) }
 func (c Column) IsOfSource() bool { return c.Role == "" && !c.IsKept }
 
 // Column returns the column as a target sees it.
-func (c Column) Column() contract.Column {
-	column := contract.Column{
+func (c Column) Column() replica.Column {
+	column := replica.Column{
 		ID: strconv.Itoa(c.ID), Name: c.Name, Native: c.Native, Type: table.TypeOf(c.Schema.Schema), Role: c.Role, IsKey: c.IsKey,
 		Conversion: c.Conversion,
 	}
 	if c.IsCast() {
-		column.Type, column.Conversion = table.TypeOf(c.CastTo.Schema), contract.Conversion{}
+		column.Type, column.Conversion = table.TypeOf(c.CastTo.Schema), replica.Conversion{}
 	}
 	if c.IsOfSource() {
 		column.Source = c.Source
@@ -84,7 +84,7 @@ func (s *Shape) SourceColumns() []Column {
 }
 
 // HasColumnsOf reports whether the shape was made for a definition with the same columns and key. It ignores the marks of
-// [contract.MarkOriginals], which change without a statement in the source.
+// [replica.MarkOriginals], which change without a statement in the source.
 func (s *Shape) HasColumnsOf(d *tablestream.Definition) bool {
 	return s.hasColumnsOf(d, (*connectapi.Schema).Equal)
 }
@@ -97,7 +97,7 @@ func (s *Shape) HasSourceColumnsOf(d *tablestream.Definition) bool {
 func (s *Shape) hasColumnsOf(d *tablestream.Definition, areEqual func(a, b *connectapi.Schema) bool) bool {
 	isSame := func(c Column, of tablestream.Column) bool {
 		was, is := c.Schema.Schema, of.Schema.Schema
-		return c.Source == of.Name && (areEqual(was, is) || contract.GainsOnlyMark(was, is) || contract.GainsOnlyMark(is, was))
+		return c.Source == of.Name && (areEqual(was, is) || replica.GainsOnlyMark(was, is) || replica.GainsOnlyMark(is, was))
 	}
 	return slices.EqualFunc(s.SourceColumns(), d.Columns, isSame) && slices.Equal(s.SourceKey, d.Key)
 }
@@ -106,7 +106,7 @@ func (s *Shape) hasColumnsOf(d *tablestream.Definition, areEqual func(a, b *conn
 func (s *Shape) IsFor(d *tablestream.Definition) bool {
 	takesValues := func(c Column, of tablestream.Column) bool {
 		isSame := c.SourceID == of.ID && c.RenamedFrom == of.RenamedFrom
-		return isSame && (!contract.HasMark(c.Schema.Schema) || contract.HasMark(of.Schema.Schema))
+		return isSame && (!replica.HasMark(c.Schema.Schema) || replica.HasMark(of.Schema.Schema))
 	}
 	return s.Epoch == d.Epoch && s.HasColumnsOf(d) && slices.EqualFunc(s.SourceColumns(), d.Columns, takesValues)
 }
@@ -121,7 +121,7 @@ func (s *Shape) KeyIDs(key []int) (ids []int) {
 
 // Key returns the indexes of the columns in the replica's key.
 func (s *Shape) Key() []int {
-	if i := slices.IndexFunc(s.Columns, func(c Column) bool { return c.Role == contract.RoleID }); i >= 0 {
+	if i := slices.IndexFunc(s.Columns, func(c Column) bool { return c.Role == replica.RoleID }); i >= 0 {
 		return []int{i}
 	}
 	return s.SourceKey
@@ -142,12 +142,12 @@ func (s *Shape) DepartedIn(d *tablestream.Definition) string {
 
 // HasSyncedAt reports whether a shape, which may be nil, has the column _synced_at.
 func (s *Shape) HasSyncedAt() bool {
-	return s != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Role == contract.RoleSyncedAt })
+	return s != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Role == replica.RoleSyncedAt })
 }
 
 // HasOriginals reports whether a shape, which may be nil, has the column _originals.
 func (s *Shape) HasOriginals() bool {
-	return s != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Role == contract.RoleOriginals })
+	return s != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Role == replica.RoleOriginals })
 }
 
 // WithoutNewMarks returns the definition to which a table with the shape is altered in place. The shape may be nil.
@@ -173,13 +173,13 @@ func (s *Shape) WithoutNewMarks(d *tablestream.Definition) *tablestream.Definiti
 // IndexWithNewMark returns the index of the column in a definition if it has gained only the mark there, or else -1.
 func (c Column) IndexWithNewMark(d *tablestream.Definition) int {
 	return slices.IndexFunc(d.Columns, func(of tablestream.Column) bool {
-		return of.ID == c.SourceID && contract.GainsOnlyMark(c.Schema.Schema, of.Schema.Schema)
+		return of.ID == c.SourceID && replica.GainsOnlyMark(c.Schema.Schema, of.Schema.Schema)
 	})
 }
 
 // Table returns a table with only the columns of a shape.
-func (s *Shape) Table() *contract.Table {
-	t := &contract.Table{IsFull: s.IsFull}
+func (s *Shape) Table() *replica.Table {
+	t := &replica.Table{IsFull: s.IsFull}
 	for _, c := range s.Columns {
 		t.Columns = append(t.Columns, c.Column())
 	}

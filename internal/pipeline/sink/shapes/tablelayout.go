@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // The layout that the rules ask for is a member of a table's state. So an edit of the rules makes the state differ from the
 // stored one, and leads to a step even for an idle table, and the writers of a load find the layout in the state. Each
-// [contract.Table] has it with the present names of its columns, and the target makes its table match that in any step. A
+// [replica.Table] has it with the present names of its columns, and the target makes its table match that in any step. A
 // column is also found by the names that it has had, so the rules need not be edited after a rename.
 
 // maxFormerNames bounds the names that a column remembers.
@@ -20,7 +20,7 @@ const maxFormerNames = 16
 func (ds *Designer) formerNamesAfter(was, now Column) []string {
 	lost := slices.DeleteFunc([]string{was.RenamedFrom, was.Source}, func(name string) bool { return name == "" || name == now.Source })
 	isUnchanged := was.Source == now.Source && was.RenamedFrom == now.RenamedFrom
-	if isUnchanged || ds.traits.Layouts == nil && ds.cfg.Mode != contract.History {
+	if isUnchanged || ds.traits.Layouts == nil && ds.cfg.Mode != replica.History {
 		return was.FormerNames
 	}
 
@@ -29,7 +29,7 @@ func (ds *Designer) formerNamesAfter(was, now Column) []string {
 }
 
 // LayoutFor returns the layout that the rules give a table of the source.
-func (ds *Designer) LayoutFor(source contract.Name) tablestream.Layout {
+func (ds *Designer) LayoutFor(source replica.Name) tablestream.Layout {
 	if layouts := ds.traits.Layouts; layouts != nil {
 		for _, rule := range layouts.Rules {
 			if tablestream.Matches(rule.Match, source) {
@@ -41,7 +41,7 @@ func (ds *Designer) LayoutFor(source contract.Name) tablestream.Layout {
 }
 
 // ResolveLayout returns a layout for the columns of a shape, and says why it leaves some fields out.
-func (ds *Designer) ResolveLayout(wanted tablestream.Layout, s *Shape) (l contract.Layout, problems []string) {
+func (ds *Designer) ResolveLayout(wanted tablestream.Layout, s *Shape) (l replica.Layout, problems []string) {
 	layouts := ds.traits.Layouts
 	if layouts == nil {
 		return l, nil

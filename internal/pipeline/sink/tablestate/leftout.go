@@ -3,8 +3,8 @@ package tablestate
 import (
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 // LeftOut has the rows that a mirror lacks because its target has refused their values. Its slices are never changed, so a copy of
@@ -72,7 +72,7 @@ func (rows LeftOutRows) AreTooMany() bool {
 	for _, row := range rows {
 		size += len(row.Key) + len(row.ID)
 	}
-	return len(rows) > contract.MaxLeftOutRows || size > maxKeyBytes
+	return len(rows) > replica.MaxLeftOutRows || size > maxKeyBytes
 }
 
 // AwaitChanges makes a table that has failed ask for no load until half of some refused rows have changed. Without rows, only a

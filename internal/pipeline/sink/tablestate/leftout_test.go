@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 )
 
 func leftOutRow(id string) LeftOutRow {
@@ -14,7 +14,7 @@ func leftOutRow(id string) LeftOutRow {
 }
 
 func TestLeftOutRowsKeepTheirFormat(t *testing.T) {
-	s := State{Version: 6, Mode: contract.Mirror, HasLoaded: true}
+	s := State{Version: 6, Mode: replica.Mirror, HasLoaded: true}
 	s.LeftOut = LeftOut{Live: LeftOutRows{leftOutRow("7"), leftOutRow("8")}, Staged: LeftOutRows{leftOutRow("7")}}
 	s.LeftOut.Live[1].IsWanted, s.LeftOut.Staged[0].Hash = true, "00112233445566778899aabbccddeeff"
 	s.AwaitChanges(s.LeftOut.Live)

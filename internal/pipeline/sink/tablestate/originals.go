@@ -3,7 +3,7 @@ package tablestate
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 
@@ -78,7 +78,7 @@ func (o *Originals) PassOn(from, to int) {
 // two shapes. It returns "" if there is none. A load would not correct the past rows of a history, and may be impossible for the only
 // copy of a topic. So their rows keep the names of their time.
 func (s *State) OutdatedOriginal(old, next *shapes.Shape, isOnlyCopy bool) string {
-	if s.Mode == contract.History || !old.HasOriginals() {
+	if s.Mode == replica.History || !old.HasOriginals() {
 		return ""
 	}
 

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/load"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -38,7 +38,7 @@ func (s *State) Phase() follow.Phase {
 // Progress returns the state of the state machine, without its Target.
 func (s *State) Progress() follow.State {
 	p := follow.State{
-		MindsGaps:  s.HasLoaded && (s.Mode != contract.Mirror || s.IsWayBack),
+		MindsGaps:  s.HasLoaded && (s.Mode != replica.Mirror || s.IsWayBack),
 		Offset:     s.Offset,
 		Position:   s.Position,
 		Barrier:    s.Barrier,
@@ -127,7 +127,7 @@ func (s *State) BeginLoad(r *streamformat.Record) {
 	s.setProgress(s.Progress().BeginLoad(s.Offset, r))
 	s.Rows, s.ExpectedRows, s.ExpectedBytes, s.MovedTo = 0, r.ExpectedRows, r.ExpectedBytes, ""
 	s.MayOverlap, s.NeedsLoad, s.IsRejected, s.IsSwapRefused, s.SkipsChanges = false, false, false, false, false
-	if s.Mode != contract.Mirror {
+	if s.Mode != replica.Mirror {
 		s.ChangeMillis = r.Millis
 	}
 }
@@ -142,7 +142,7 @@ func (s *State) BeginCopy(r *streamformat.Record, offset int64, wasCurrent bool)
 
 	// The old table keeps its own position. A restarted source may have begun the load at an earlier one, and the old table
 	// would then apply changes a second time.
-	if s.Feed.IsOn || wasCurrent && s.Mode == contract.Mirror {
+	if s.Feed.IsOn || wasCurrent && s.Mode == replica.Mirror {
 		s.Position = position
 	}
 }
@@ -172,7 +172,7 @@ func (s *State) BeginReplay(offset int64, mark *streamformat.RangeMark) {
 
 	// Further rounds follow, whose rows must come before all changes in a history. So the changes get numbers above all that
 	// the load can use.
-	if mark.Step != streamformat.StepEnd && s.Mode == contract.History {
+	if mark.Step != streamformat.StepEnd && s.Mode == replica.History {
 		s.LastID = max(s.LastID, l.FirstID+idsPerLoad)
 	}
 	switch {
@@ -188,7 +188,7 @@ func (s *State) BeginReplay(offset int64, mark *streamformat.RangeMark) {
 func (s *State) BeginRound(offset int64) {
 	s.setProgress(s.Progress().BeginRound(offset))
 	s.NeedsLoad, s.Offset = s.Load.WasOutdated, offset+1
-	s.EditLoad(func(l *RangeLoad) { l.HasChanges, l.MayOverlap = false, s.Mode != contract.History })
+	s.EditLoad(func(l *RangeLoad) { l.HasChanges, l.MayOverlap = false, s.Mode != replica.History })
 }
 
 // RefuseSwap notes that the table has refused the rows of its staging table.
@@ -262,7 +262,7 @@ func (s *State) BeginComparison(r *streamformat.Record, live *shapes.Shape) {
 	s.setProgress(s.Progress().BeginComparison(r))
 	s.Rows, s.ExpectedRows, s.MovedTo = 0, r.ExpectedRows, ""
 	s.HasLoaded, s.NeedsLoad, s.SkipsChanges = true, false, false
-	if s.Mode != contract.Mirror {
+	if s.Mode != replica.Mirror {
 		s.ChangeMillis = r.Millis
 	}
 }
@@ -294,7 +294,7 @@ func (s *State) FailLoad(cause error, isSpoiled bool) {
 	if isSpoiled {
 		s.FailedLoads++
 	}
-	mayCompare := s.IsSound() && errors.Is(cause, contract.ErrMayLackChanges)
+	mayCompare := s.IsSound() && errors.Is(cause, replica.ErrMayLackChanges)
 	s.NeedsLoad = false
 	s.NeedLoad(fmt.Sprintf("%.1000s", cause))
 	s.MayCompare = mayCompare

@@ -3,13 +3,13 @@ package tablestate
 import (
 	"testing"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 func TestEachTransitionLeadsToItsPhaseAlsoAfterARestart(t *testing.T) {
-	s, r := State{Mode: contract.Mirror}, &streamformat.Record{}
+	s, r := State{Mode: replica.Mirror}, &streamformat.Record{}
 	r.Ranges = &streamformat.RangeMark{Step: streamformat.StepBegin}
 	for i, step := range []struct {
 		take func()
@@ -20,13 +20,13 @@ func TestEachTransitionLeadsToItsPhaseAlsoAfterARestart(t *testing.T) {
 		{func() { s.BeginReplay(2, &streamformat.RangeMark{Step: streamformat.StepReplay}) }, follow.Replaying},
 		{func() { s.BeginRound(2) }, follow.Copying},
 		{func() { s.BeginReplay(3, &streamformat.RangeMark{Step: streamformat.StepEnd}) }, follow.Replaying},
-		{func() { s.RefuseSwap(contract.ErrPending) }, follow.AwaitingSwap},
+		{func() { s.RefuseSwap(replica.ErrPending) }, follow.AwaitingSwap},
 		{s.EndLoad, follow.Streaming},
 		{func() { s.BeginCopy(r, 4, true) }, follow.Copying},
 		{func() { s.NeedLoad("the old table can't follow") }, follow.Copying},
 		{func() { s.ForgetRanges("") }, follow.AwaitingLoad},
 		{func() { s.BeginLoad(&streamformat.Record{}) }, follow.InBlocks},
-		{func() { s.FailLoad(contract.ErrNeedsLoad, true) }, follow.AwaitingLoad},
+		{func() { s.FailLoad(replica.ErrNeedsLoad, true) }, follow.AwaitingLoad},
 	} {
 		step.take()
 
@@ -49,14 +49,14 @@ func TestOnlyATableThatHasMissedChangesMayBeCompared(t *testing.T) {
 		"a gap":                      {func(s *State) { s.NeedResync("a gap") }, true},
 		"two gaps":                   {func(s *State) { s.NeedResync("a gap"); s.NeedResync("another") }, true},
 		"a gap in a comparison":      {func(s *State) { s.BeginComparison(r, nil); s.NeedResync("a gap") }, true},
-		"a gap after a refusal":      {func(s *State) { s.FailLoad(contract.ErrNeedsLoad, false); s.NeedResync("a gap") }, false},
-		"a refusal in a comparison":  {func(s *State) { s.BeginComparison(r, nil); s.FailLoad(contract.ErrNeedsLoad, false) }, false},
-		"a doubt of the target":      {func(s *State) { s.FailLoad(contract.ErrMayLackChanges, false) }, true},
-		"a doubt in a load":          {func(s *State) { s.BeginLoad(r); s.FailLoad(contract.ErrMayLackChanges, true) }, false},
+		"a gap after a refusal":      {func(s *State) { s.FailLoad(replica.ErrNeedsLoad, false); s.NeedResync("a gap") }, false},
+		"a refusal in a comparison":  {func(s *State) { s.BeginComparison(r, nil); s.FailLoad(replica.ErrNeedsLoad, false) }, false},
+		"a doubt of the target":      {func(s *State) { s.FailLoad(replica.ErrMayLackChanges, false) }, true},
+		"a doubt in a load":          {func(s *State) { s.BeginLoad(r); s.FailLoad(replica.ErrMayLackChanges, true) }, false},
 		"a gap in a load":            {func(s *State) { s.BeginLoad(r); s.NeedResync("a gap") }, false},
 		"a gap before the first end": {func(s *State) { s.HasLoaded = false; s.NeedResync("a gap") }, false},
 	} {
-		s := State{Mode: contract.Mirror, HasLoaded: true}
+		s := State{Mode: replica.Mirror, HasLoaded: true}
 
 		c.take(&s)
 
@@ -67,7 +67,7 @@ func TestOnlyATableThatHasMissedChangesMayBeCompared(t *testing.T) {
 }
 
 func TestAStoredTableThatIsBeingComparedNeedsNoLoad(t *testing.T) {
-	s := State{Version: 1, Mode: contract.Mirror, HasLoaded: true, Hidden: "of former rules"}
+	s := State{Version: 1, Mode: replica.Mirror, HasLoaded: true, Hidden: "of former rules"}
 	s.NeedResync("the replication slot is lost")
 	s.BeginComparison(&streamformat.Record{Header: streamformat.Header{Generation: 7, Hidden: "9f2c"}}, nil)
 

@@ -3,8 +3,8 @@ package tablestate
 import (
 	"cmp"
 
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
@@ -72,7 +72,7 @@ func (s *State) BeginScope(r *streamformat.Record, offset int64) {
 
 	s.Scopes, s.Stale = before.Scopes, before.Stale.Without(r.Scope)
 	s.EditLoad(func(l *RangeLoad) {
-		l.Scope, l.MayOverlap = r.Scope, s.Mode == contract.SoftDelete
+		l.Scope, l.MayOverlap = r.Scope, s.Mode == replica.SoftDelete
 		if len(r.Definition.Key) == 0 {
 			l.FirstID += idsBesideScope
 		}

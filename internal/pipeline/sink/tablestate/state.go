@@ -1,8 +1,8 @@
 package tablestate
 
 import (
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/sink/contract"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
@@ -25,7 +25,7 @@ type State struct {
 	Fidelity   string `json:"fidelity,omitempty"` // see Auditor
 
 	Layout   tablestream.Layout `json:"layout,omitzero"`    // as the rules have it, see tablelayout.go
-	LayoutOf contract.Name      `json:"layout_of,omitzero"` // the former name of the table, if the rule for that counts
+	LayoutOf replica.Name       `json:"layout_of,omitzero"` // the former name of the table, if the rule for that counts
 
 	Topic    string                `json:"topic"`
 	History  string                `json:"history,omitempty"`
@@ -92,7 +92,7 @@ type State struct {
 
 	LeftOut LeftOut `json:"left_out,omitzero"`
 
-	// These are for a [contract.Rebuilder].
+	// These are for a [replica.Rebuilder].
 	Feed     Feed   `json:"feed,omitzero"`
 	FieldIDs string `json:"field_ids,omitempty"` // the streamformat.Header.FieldIDs of Live
 
@@ -130,7 +130,7 @@ type Base struct {
 func (s *State) NeedsEachChange() bool { return s.KeepsPastRows() || s.IsOnlyCopy && s.Live != nil }
 
 // KeepsPastRows reports whether the table may have rows that the source no longer has.
-func (s *State) KeepsPastRows() bool { return s.Mode != contract.Mirror && s.Live != nil }
+func (s *State) KeepsPastRows() bool { return s.Mode != replica.Mirror && s.Live != nil }
 
 // UnknownOffset is that of a table of which no record was read.
 const UnknownOffset = -1

@@ -1,4 +1,4 @@
-package contract
+package replica
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"

@@ -1,4 +1,4 @@
-package contract
+package replica
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/objstore/traffic"
 )
 
 // Name names a table in a target. Its namespace is empty if the target has none.
@@ -141,7 +140,7 @@ type Traits struct {
 
 	// Traffic counts the target's requests to an object store, including those in the background. The target passes the context
 	// of a call to Add, so that the task knows what the call has cost. It is nil if the target never uses such a store.
-	Traffic *traffic.Counter
+	Traffic *Traffic
 
 	Layouts *Layouts // nil: the target neither partitions nor sorts its tables
 }

@@ -1,4 +1,4 @@
-package contract
+package replica
 
 // MaxLeftOutRows is how many rows a table may leave out. It fails if its target refuses more.
 const MaxLeftOutRows = 1000

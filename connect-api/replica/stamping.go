@@ -1,4 +1,4 @@
-package contract
+package replica
 
 // Stamping is what [Target.Sweep] does in a table that has a column with RoleSyncedAt. [Step.Fill] then has a value for
 // that column. With the zero value Sweep ignores it, so the target can't have the column in the mode soft_delete.
