@@ -15,60 +15,69 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// routeAccess adds the calls for users, rules and the audit log. Any node answers them.
-func (s *Server) routeAccess(engine *gin.Engine) {
-	group := engine.Group("/api/v1/access")
-	group.GET("/users", respond(func(*gin.Context) (response, error) { return success(s.users()), nil }))
-	group.POST("/users", respond(s.createUser))
-	group.GET("/users/:user", respond(s.getUser))
-	group.PATCH("/users/:user", respond(s.changeUser))
-	group.DELETE("/users/:user", respond(s.deleteUser))
-	group.POST("/users/:user/access-key", respond(s.createAccessKey))
-	group.DELETE("/users/:user/access-key", respond(s.deleteAccessKey))
-
-	group.GET("/rules", respond(func(*gin.Context) (response, error) { return success(s.rules()), nil }))
-	group.PATCH("/rules", respond(s.changeRules))
-	group.POST("/test", respond(s.testAccess))
-
-	group.GET("/export", respond(s.exportAccess))
-	group.POST("/import", respond(s.importAccess))
-	group.GET("/lint", respond(func(*gin.Context) (response, error) { return success(append([]string{}, s.access.Lint()...)), nil }))
-	group.GET("/audit", respond(s.verifyAudit))
-	group.GET("/audit/events", respond(timed(s.searchAudit)))
+// accessHandlers serve users, ACLs, access keys and the audit log.
+type accessHandlers struct {
+	worker        Worker
+	access        *access.Store
+	approvals     approvalHandlers
+	auditDir      string
+	sealAccessKey func(user, secret string) (string, error)
 }
 
-func (s *Server) users() []access.UserInfo {
+// route adds the calls for users, rules and the audit log. Any node answers them.
+func (h accessHandlers) route(engine *gin.Engine) {
+	group := engine.Group("/api/v1/access")
+	group.GET("/users", respond(func(*gin.Context) (response, error) { return success(h.users()), nil }))
+	group.POST("/users", respond(h.createUser))
+	group.GET("/users/:user", respond(h.getUser))
+	group.PATCH("/users/:user", respond(h.changeUser))
+	group.DELETE("/users/:user", respond(h.deleteUser))
+	group.POST("/users/:user/access-key", respond(h.createAccessKey))
+	group.DELETE("/users/:user/access-key", respond(h.deleteAccessKey))
+
+	group.GET("/rules", respond(func(*gin.Context) (response, error) { return success(h.rules()), nil }))
+	group.PATCH("/rules", respond(h.changeRules))
+	group.POST("/test", respond(h.testAccess))
+
+	group.GET("/export", respond(h.exportAccess))
+	group.POST("/import", respond(h.importAccess))
+	group.GET("/lint", respond(func(*gin.Context) (response, error) { return success(append([]string{}, h.access.Lint()...)), nil }))
+	group.GET("/audit", respond(h.verifyAudit))
+	group.GET("/audit/events", respond(timed(h.searchAudit)))
+}
+
+func (h accessHandlers) users() []access.UserInfo {
 	users := []access.UserInfo{}
-	for _, user := range s.access.Users() {
+	for _, user := range h.access.Users() {
 		users = append(users, user.Info())
 	}
 	return users
 }
 
-func (s *Server) rules() []access.Rule {
-	return append([]access.Rule{}, s.access.Rules(func(access.Rule) bool { return true })...)
+func (h accessHandlers) rules() []access.Rule {
+	return append([]access.Rule{}, h.access.Rules(func(access.Rule) bool { return true })...)
 }
 
 // changeAccess makes changes in the caller's name. They go on if they end the caller's own session, as a new password does.
-func (s *Server) changeAccess(c *gin.Context, collect func(*access.Changes) error) error {
+func (h accessHandlers) changeAccess(c *gin.Context, collect func(*access.Changes) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Request.Context()), requestTimeout)
 	defer cancel()
-	return s.access.Change(ctx, sessionOf(c), collect)
+	return h.access.Change(ctx, sessionOf(c), collect)
 }
 
 func noSuchUser(name string) error {
 	return api.Errorf(http.StatusNotFound, "there is no user %.300q", name)
 }
 
-func (s *Server) getUser(c *gin.Context) (response, error) {
-	user, exists := s.access.User(pathParam(c, "user"))
+func (h accessHandlers) getUser(c *gin.Context) (response, error) {
+	user, exists := h.access.User(pathParam(c, "user"))
 	if !exists {
 		return response{}, noSuchUser(pathParam(c, "user"))
 	}
 	return success(user.Info()), nil
 }
 
-func (s *Server) createUser(c *gin.Context) (response, error) {
+func (h accessHandlers) createUser(c *gin.Context) (response, error) {
 	var request api.NewUser
 	if err := decodeBody(c, &request); err != nil {
 		return response{}, err
@@ -80,7 +89,7 @@ func (s *Server) createUser(c *gin.Context) (response, error) {
 		}
 	}
 
-	err := s.changeAccess(c, func(changes *access.Changes) error {
+	err := h.changeAccess(c, func(changes *access.Changes) error {
 		if _, exists := changes.User(user.Name); exists {
 			return api.Errorf(http.StatusConflict, "the user %.300q exists already", user.Name)
 		}
@@ -89,14 +98,14 @@ func (s *Server) createUser(c *gin.Context) (response, error) {
 	return response{status: http.StatusCreated, body: user.Info()}, err
 }
 
-func (s *Server) changeUser(c *gin.Context) (response, error) {
+func (h accessHandlers) changeUser(c *gin.Context) (response, error) {
 	var change api.UserChange
 	if err := decodeBody(c, &change); err != nil {
 		return response{}, err
 	}
 
 	var info access.UserInfo
-	err := s.changeAccess(c, func(changes *access.Changes) error {
+	err := h.changeAccess(c, func(changes *access.Changes) error {
 		user, exists := changes.User(pathParam(c, "user"))
 		if !exists {
 			return noSuchUser(user.Name)
@@ -129,24 +138,24 @@ func applyUserChange(user *access.User, change api.UserChange) error {
 	return nil
 }
 
-func (s *Server) deleteUser(c *gin.Context) (response, error) {
+func (h accessHandlers) deleteUser(c *gin.Context) (response, error) {
 	name := pathParam(c, "user")
-	err := s.changeAccess(c, func(changes *access.Changes) error {
+	err := h.changeAccess(c, func(changes *access.Changes) error {
 		if err := changes.DeleteUser(name); err != nil {
 			return err
 		}
-		return s.checkOwnsNothingActive(c, name)
+		return h.checkOwnsNothingActive(c, name)
 	})
 	if err != nil {
 		return response{}, err
 	}
-	if err := s.deleteRequestsOf(c, pathParam(c, "user")); err != nil {
+	if err := h.approvals.deleteRequestsOf(c, pathParam(c, "user")); err != nil {
 		return response{}, fmt.Errorf("the user is deleted, but may still have requests. Reject the pending ones: %w", err)
 	}
 	return response{status: http.StatusNoContent}, nil
 }
 
-func (s *Server) changeRules(c *gin.Context) (response, error) {
+func (h accessHandlers) changeRules(c *gin.Context) (response, error) {
 	var change api.RuleChange
 	if err := decodeBody(c, &change); err != nil {
 		return response{}, err
@@ -155,7 +164,7 @@ func (s *Server) changeRules(c *gin.Context) (response, error) {
 		return response{}, api.Errorf(http.StatusBadRequest, `the request needs ACLs in "add" or "remove"`)
 	}
 
-	err := s.changeAccess(c, func(changes *access.Changes) error {
+	err := h.changeAccess(c, func(changes *access.Changes) error {
 		if err := applyToAll(change.Remove, changes.RemoveRule); err != nil {
 			return err
 		}
@@ -174,7 +183,7 @@ func applyToAll[T any](items []T, apply func(T) error) error {
 	return nil
 }
 
-func (s *Server) testAccess(c *gin.Context) (response, error) {
+func (h accessHandlers) testAccess(c *gin.Context) (response, error) {
 	var question api.AccessQuestion
 	if err := decodeBody(c, &question); err != nil {
 		return response{}, err
@@ -190,24 +199,24 @@ func (s *Server) testAccess(c *gin.Context) (response, error) {
 	if identity.User == "" && len(identity.Roles) > 0 {
 		identity.User = access.Any // somebody who has no rules of their own
 	}
-	session := s.access.NewSession(access.Origin{Address: question.From}, identity)
+	session := h.access.NewSession(access.Origin{Address: question.From}, identity)
 	if question.Connector != "" {
-		session = s.access.ConnectorSession(question.Connector, identity)
+		session = h.access.ConnectorSession(question.Connector, identity)
 	}
 	return success(session.Explain(question.Operation, question.Type, question.Name)), nil
 }
 
-func (s *Server) exportAccess(*gin.Context) (response, error) {
+func (h accessHandlers) exportAccess(*gin.Context) (response, error) {
 	return success(api.AccessExport{
 		Version: api.AccessExportVersion,
-		Users:   s.users(),
-		Rules:   s.rules(),
-		Quotas:  s.access.Quotas(),
+		Users:   h.users(),
+		Rules:   h.rules(),
+		Quotas:  h.access.Quotas(),
 	}), nil
 }
 
 // importAccess adds what an export has. It removes nothing, and users keep their passwords.
-func (s *Server) importAccess(c *gin.Context) (response, error) {
+func (h accessHandlers) importAccess(c *gin.Context) (response, error) {
 	var export api.AccessExport
 	if err := decodeBody(c, &export); err != nil {
 		return response{}, err
@@ -225,7 +234,7 @@ func (s *Server) importAccess(c *gin.Context) (response, error) {
 	first := slices.DeleteFunc(slices.Clone(export.Users), func(u access.UserInfo) bool { return !isActiveSuper(u) })
 	users := append(first, slices.DeleteFunc(export.Users, isActiveSuper)...)
 
-	err := s.changeAccess(c, func(changes *access.Changes) error {
+	err := h.changeAccess(c, func(changes *access.Changes) error {
 		err := applyToAll(users, func(info access.UserInfo) error {
 			user, _ := changes.User(info.Name)
 			user.IsSuper, user.IsDisabled, user.Roles = info.IsSuper, info.IsDisabled, append([]string(nil), info.Roles...)
@@ -243,15 +252,15 @@ func (s *Server) importAccess(c *gin.Context) (response, error) {
 }
 
 // verifyAudit checks the audit log of this node.
-func (s *Server) verifyAudit(*gin.Context) (response, error) {
-	if _, err := os.Stat(s.cfg.Security.AuditDir); err != nil {
+func (h accessHandlers) verifyAudit(*gin.Context) (response, error) {
+	if _, err := os.Stat(h.auditDir); err != nil {
 		return response{}, api.Errorf(http.StatusNotFound, "this server has no audit log: %v", err)
 	}
-	return success(api.NewAuditReport(audit.Verify(s.cfg.Security.AuditDir))), nil
+	return success(api.NewAuditReport(audit.Verify(h.auditDir))), nil
 }
 
 // searchAudit answers with the last lines of the audit log of this node.
-func (s *Server) searchAudit(ctx context.Context, c *gin.Context) (response, error) {
+func (h accessHandlers) searchAudit(ctx context.Context, c *gin.Context) (response, error) {
 	if err := checkQuery(c, "q", "before"); err != nil {
 		return response{}, err
 	}
@@ -261,6 +270,6 @@ func (s *Server) searchAudit(ctx context.Context, c *gin.Context) (response, err
 	}
 
 	query := audit.Query{Text: c.Query("q"), Before: before, Limit: defaultPageSize}
-	lines, err := audit.Search(ctx, s.cfg.Security.AuditDir, query)
+	lines, err := audit.Search(ctx, h.auditDir, query)
 	return success(lines), err
 }

@@ -12,9 +12,9 @@ import (
 )
 
 // createAccessKey gives a user a new access key for RocketMQ clients. Only this response ever has its secret.
-func (s *Server) createAccessKey(c *gin.Context) (response, error) {
+func (h accessHandlers) createAccessKey(c *gin.Context) (response, error) {
 	key := api.AccessKey{AccessKey: pathParam(c, "user"), Secret: rand.Text()}
-	if s.cfg.SealAccessKey == nil { // its key for secrets may not be the broker's
+	if h.sealAccessKey == nil { // its key for secrets may not be the broker's
 		return response{}, api.Errorf(http.StatusConflict, "this node has no broker: ask the one that has it")
 	}
 	if strings.ContainsFunc(key.AccessKey, func(r rune) bool { return r <= ' ' || r > '~' || r == '/' || r == ',' }) {
@@ -22,12 +22,12 @@ func (s *Server) createAccessKey(c *gin.Context) (response, error) {
 			"RocketMQ clients can't send the name %.300q: it must be ASCII without spaces, slashes and commas", key.AccessKey)
 	}
 
-	err := s.changeAccess(c, func(changes *access.Changes) (err error) {
+	err := h.changeAccess(c, func(changes *access.Changes) (err error) {
 		user, exists := changes.User(key.AccessKey)
 		if !exists {
 			return noSuchUser(user.Name)
 		}
-		if user.AccessKey, err = s.cfg.SealAccessKey(user.Name, key.Secret); err != nil {
+		if user.AccessKey, err = h.sealAccessKey(user.Name, key.Secret); err != nil {
 			return err
 		}
 		return changes.PutUser(user)
@@ -36,8 +36,8 @@ func (s *Server) createAccessKey(c *gin.Context) (response, error) {
 	return response{status: http.StatusCreated, body: key}, err
 }
 
-func (s *Server) deleteAccessKey(c *gin.Context) (response, error) {
-	err := s.changeAccess(c, func(changes *access.Changes) error {
+func (h accessHandlers) deleteAccessKey(c *gin.Context) (response, error) {
+	err := h.changeAccess(c, func(changes *access.Changes) error {
 		user, exists := changes.User(pathParam(c, "user"))
 		if !exists {
 			return noSuchUser(user.Name)

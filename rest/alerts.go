@@ -30,12 +30,18 @@ type Alerts struct {
 	Workers func() []string // returns the ids of the workers that are asked for theirs; it may be nil
 }
 
-// routeAlerts adds calls that are answered even before the worker is ready, since that may be what an alert is about.
-func (s *Server) routeAlerts(engine *gin.Engine) {
-	engine.GET("/api/v1/alerts", respond(s.getAlerts))
-	engine.PUT("/api/v1/alerts/:id/silence", respond(s.putSilence))
+// alertHandlers serve alerts and their silences.
+type alertHandlers struct {
+	peers  *peerGroup
+	alerts Alerts
+}
+
+// route adds calls that are answered even before the worker is ready, since that may be what an alert is about.
+func (h alertHandlers) route(engine *gin.Engine) {
+	engine.GET("/api/v1/alerts", respond(h.getAlerts))
+	engine.PUT("/api/v1/alerts/:id/silence", respond(h.putSilence))
 	engine.DELETE("/api/v1/alerts/:id/silence", respond(func(c *gin.Context) (response, error) {
-		return s.silence(c, time.Time{})
+		return h.silence(c, time.Time{})
 	}))
 }
 
@@ -46,8 +52,8 @@ type workerAlerts struct {
 	err    error
 }
 
-func (s *Server) getAlerts(c *gin.Context) (response, error) {
-	answers, err := s.askForAlerts(c, sessionOf(c))
+func (h alertHandlers) getAlerts(c *gin.Context) (response, error) {
+	answers, err := h.askForAlerts(c, sessionOf(c))
 	if err != nil {
 		return response{}, err
 	}
@@ -75,7 +81,7 @@ func (s *Server) getAlerts(c *gin.Context) (response, error) {
 
 // askForAlerts returns the alerts that a caller may see: those of this worker, and then those of others, unless the call
 // is local.
-func (s *Server) askForAlerts(c *gin.Context, caller *access.Session) ([]workerAlerts, error) {
+func (h alertHandlers) askForAlerts(c *gin.Context, caller *access.Session) ([]workerAlerts, error) {
 	if err := checkQuery(c, "local"); err != nil {
 		return nil, err
 	}
@@ -84,12 +90,12 @@ func (s *Server) askForAlerts(c *gin.Context, caller *access.Session) ([]workerA
 		return nil, err
 	}
 
-	answers := []workerAlerts{{worker: s.cfg.WorkerID, alerts: s.ownAlerts(caller)}}
-	if isLocal || s.cfg.Alerts.Workers == nil {
+	answers := []workerAlerts{{worker: h.peers.ownID, alerts: h.ownAlerts(caller)}}
+	if isLocal || h.alerts.Workers == nil {
 		return answers, nil
 	}
-	for _, worker := range s.cfg.Alerts.Workers() {
-		if worker != s.cfg.WorkerID {
+	for _, worker := range h.alerts.Workers() {
+		if worker != h.peers.ownID {
 			answers = append(answers, workerAlerts{worker: worker})
 		}
 	}
@@ -101,15 +107,15 @@ func (s *Server) askForAlerts(c *gin.Context, caller *access.Session) ([]workerA
 	for i := range answers[1:] {
 		a := &answers[1+i]
 		calls.Go(func() error {
-			a.alerts, a.err = s.clientOf(a.worker).LocalAlerts(ctx)
+			a.alerts, a.err = h.peers.clientOf(a.worker).LocalAlerts(ctx)
 			return nil
 		})
 	}
 	return answers, calls.Wait()
 }
 
-func (s *Server) ownAlerts(caller *access.Session) api.Alerts {
-	monitor := s.cfg.Alerts.Monitor
+func (h alertHandlers) ownAlerts(caller *access.Session) api.Alerts {
+	monitor := h.alerts.Monitor
 	if monitor == nil {
 		return api.Alerts{Rules: []api.AlertRule{}}
 	}
@@ -126,8 +132,8 @@ func maySeeAlert(caller *access.Session, alert api.Alert) bool {
 }
 
 // findAlert returns the alert in the path of a call, and its worker. One that the caller may not see does not exist.
-func (s *Server) findAlert(c *gin.Context, caller *access.Session) (alert api.Alert, worker string, err error) {
-	answers, err := s.askForAlerts(c, caller)
+func (h alertHandlers) findAlert(c *gin.Context, caller *access.Session) (alert api.Alert, worker string, err error) {
+	answers, err := h.askForAlerts(c, caller)
 	if err != nil {
 		return alert, "", err
 	}
@@ -146,7 +152,7 @@ var errNoSuchAlert = api.Errorf(http.StatusNotFound, "No alert with this id is f
 
 // maySilence needs the right to operate the alert's connector. An alert of a node needs that to configure the cluster.
 func maySilence(g *guardedCall) error {
-	alert, _, err := g.server.findAlert(g.c, g.session)
+	alert, _, err := g.server.alertHandlers().findAlert(g.c, g.session)
 	switch {
 	case err != nil:
 		return err
@@ -156,7 +162,7 @@ func maySilence(g *guardedCall) error {
 	return onCluster(access.AlterConfigs)(g)
 }
 
-func (s *Server) putSilence(c *gin.Context) (response, error) {
+func (h alertHandlers) putSilence(c *gin.Context) (response, error) {
 	var request api.Silence
 	if err := decodeBody(c, &request); err != nil {
 		return response{}, err
@@ -165,34 +171,25 @@ func (s *Server) putSilence(c *gin.Context) (response, error) {
 		return response{}, api.Errorf(http.StatusBadRequest,
 			"until must be a time within the next 31 days, such as %s", time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
 	}
-	return s.silence(c, request.Until)
+	return h.silence(c, request.Until)
 }
 
 // silence sets the silence of an alert on the worker that has it.
-func (s *Server) silence(c *gin.Context, until time.Time) (response, error) {
-	alert, worker, err := s.findAlert(c, sessionOf(c))
+func (h alertHandlers) silence(c *gin.Context, until time.Time) (response, error) {
+	alert, worker, err := h.findAlert(c, sessionOf(c))
 	if err != nil {
 		return response{}, err
 	}
 
-	if worker == s.cfg.WorkerID {
-		err = s.cfg.Alerts.Monitor.Silence(alert.ID, until)
+	if worker == h.peers.ownID {
+		err = h.alerts.Monitor.Silence(alert.ID, until)
 	} else {
 		ctx, cancel := context.WithTimeout(c.Request.Context(), peerAlertsTimeout)
 		defer cancel()
-		err = s.clientOf(worker).SilenceLocalAlert(ctx, alert.ID, until)
+		err = h.peers.clientOf(worker).SilenceLocalAlert(ctx, alert.ID, until)
 	}
 	if errors.Is(err, alerts.ErrNotFiring) {
 		err = errNoSuchAlert
 	}
 	return response{status: http.StatusNoContent}, err
-}
-
-// clientOf returns a client for another worker. It calls in the name of the session in the context of each call.
-func (s *Server) clientOf(worker string) *api.Client {
-	scheme := "http://"
-	if s.cfg.IsAdvertisedHTTPS {
-		scheme = "https://"
-	}
-	return &api.Client{Base: scheme + worker, HTTP: &http.Client{Transport: peerTransport{s}}}
 }

@@ -18,18 +18,27 @@ import (
 	"github.com/penstockio/penstock/worker/browse"
 )
 
-// routeRequests adds the calls with which users ask for changes, and others approve them. Any worker answers them.
-func (s *Server) routeRequests(engine *gin.Engine) {
+// approvalHandlers serve the requests that wait for an approval.
+type approvalHandlers struct {
+	worker   Worker
+	requests func() *approvals.Store
+	auth     *authenticator
+	alerts   Alerts
+	access   *access.Store
+}
+
+// route adds the calls with which users ask for changes, and others approve them. Any worker answers them.
+func (h approvalHandlers) route(engine *gin.Engine) {
 	group := engine.Group("/api/v1/requests")
-	group.GET("", respond(timed(s.listRequests)))
-	group.POST("", respond(timed(s.submitRequest)))
+	group.GET("", respond(timed(h.listRequests)))
+	group.POST("", respond(timed(h.submitRequest)))
 	group.GET("/:request", respond(func(c *gin.Context) (response, error) {
-		r, err := s.findRequest(c)
+		r, err := h.findRequest(c)
 		return success(r), err
 	}))
-	group.POST("/:request/approve", respond(s.decideRequest(api.RequestApproving)))
-	group.POST("/:request/reject", respond(s.decideRequest(api.RequestRejected)))
-	group.POST("/:request/withdraw", respond(s.decideRequest(api.RequestWithdrawn)))
+	group.POST("/:request/approve", respond(h.decideRequest(api.RequestApproving)))
+	group.POST("/:request/reject", respond(h.decideRequest(api.RequestRejected)))
+	group.POST("/:request/withdraw", respond(h.decideRequest(api.RequestWithdrawn)))
 }
 
 // permission is an operation on a resource.
@@ -125,7 +134,7 @@ func auditedResourceOf(r api.Request) string {
 // handler, or the log would show a decision as allowed that was never made.
 func mayDecideRequest(state api.RequestState) check {
 	return func(g *guardedCall) error {
-		r, err := g.server.loadRequest(g.c)
+		r, err := g.server.approvalHandlers().loadRequest(g.c)
 		if err != nil {
 			return err
 		}
@@ -169,7 +178,7 @@ func (g *guardedCall) checkDecision(r api.Request, state api.RequestState) error
 	if err := approvals.CheckDecision(r, body.Comment); err != nil || state != api.RequestApproving {
 		return err
 	}
-	if err := g.server.refuseInternal(r.NewRequest); err != nil { // an earlier release may have accepted it
+	if err := g.server.approvalHandlers().refuseInternal(r.NewRequest); err != nil { // an earlier release may have accepted it
 		return err
 	}
 	if r.Kind != api.RequestOffsets {
@@ -183,19 +192,19 @@ func (g *guardedCall) checkDecision(r api.Request, state api.RequestState) error
 }
 
 // requestStore returns the store of requests, or an error if the server has none now.
-func (s *Server) requestStore(c *gin.Context) (*approvals.Store, error) {
-	if s.cfg.Requests == nil || !s.needsLogin() {
+func (h approvalHandlers) requestStore(c *gin.Context) (*approvals.Store, error) {
+	if h.requests == nil || !h.auth.needsLogin() {
 		return nil, api.Errorf(http.StatusNotFound, "This server has no users, and so no requests: make the change directly")
 	}
-	if err := s.checkReady(c); err != nil {
+	if err := checkReady(c, h.worker); err != nil {
 		return nil, err
 	}
-	return s.cfg.Requests(), nil
+	return h.requests(), nil
 }
 
 // loadRequest returns the request in the path, whoever the caller is.
-func (s *Server) loadRequest(c *gin.Context) (api.Request, error) {
-	stored, err := s.requestStore(c)
+func (h approvalHandlers) loadRequest(c *gin.Context) (api.Request, error) {
+	stored, err := h.requestStore(c)
 	if err != nil {
 		return api.Request{}, err
 	}
@@ -205,16 +214,16 @@ func (s *Server) loadRequest(c *gin.Context) (api.Request, error) {
 }
 
 // findRequest returns the request in the path, if the caller may see it.
-func (s *Server) findRequest(c *gin.Context) (api.Request, error) {
-	r, err := s.loadRequest(c)
+func (h approvalHandlers) findRequest(c *gin.Context) (api.Request, error) {
+	r, err := h.loadRequest(c)
 	if r, isVisible := shownTo(sessionOf(c), r); err != nil || isVisible {
 		return r, err
 	}
 	return api.Request{}, approvals.NotFound(r.ID)
 }
 
-func (s *Server) listRequests(ctx context.Context, c *gin.Context) (response, error) {
-	stored, storeErr := s.requestStore(c)
+func (h approvalHandlers) listRequests(ctx context.Context, c *gin.Context) (response, error) {
+	stored, storeErr := h.requestStore(c)
 	selection, err := parseSelection(c)
 	if err := cmp.Or(storeErr, err); err != nil {
 		return response{}, err
@@ -230,13 +239,13 @@ func (s *Server) listRequests(ctx context.Context, c *gin.Context) (response, er
 	return success(api.Page[api.Request]{Items: browse.Cut(selection, shown), Total: len(shown)}), err
 }
 
-func (s *Server) submitRequest(ctx context.Context, c *gin.Context) (response, error) {
+func (h approvalHandlers) submitRequest(ctx context.Context, c *gin.Context) (response, error) {
 	var asked api.NewRequest
-	stored, err := s.requestStore(c)
+	stored, err := h.requestStore(c)
 	if err := cmp.Or(err, decodeOnlyBody(c, &asked)); err != nil {
 		return response{}, err
 	}
-	if err := s.refuseInternal(asked); err != nil {
+	if err := h.refuseInternal(asked); err != nil {
 		return response{}, err
 	}
 
@@ -244,25 +253,25 @@ func (s *Server) submitRequest(ctx context.Context, c *gin.Context) (response, e
 	if errors.Is(err, approvals.ErrLimit) {
 		return response{}, api.Errorf(http.StatusTooManyRequests, "%v", err)
 	}
-	if monitor := s.cfg.Alerts.Monitor; monitor != nil && err == nil {
+	if monitor := h.alerts.Monitor; monitor != nil && err == nil {
 		monitor.Announce(r)
 	}
 	return response{status: http.StatusCreated, body: r}, err
 }
 
 // refuseInternal returns an error if a request names a topic or the group of the workers.
-func (s *Server) refuseInternal(r api.NewRequest) error {
-	browser := s.worker.Browser()
+func (h approvalHandlers) refuseInternal(r api.NewRequest) error {
+	browser := h.worker.Browser()
 	return cmp.Or(browser.RefuseInternal(r.Topic), browser.RefuseWorkerGroup(r.Group))
 }
 
 // deleteRequestsOf deletes the requests of a user who was deleted. Whoever gets that name next would see them, and get
 // access by their approval. The approval itself can't tell, since the users of certificates and tokens need not be stored.
-func (s *Server) deleteRequestsOf(c *gin.Context, user string) error {
-	if s.cfg.Requests == nil || !s.needsLogin() {
+func (h approvalHandlers) deleteRequestsOf(c *gin.Context, user string) error {
+	if h.requests == nil || !h.auth.needsLogin() {
 		return nil
 	}
-	stored, err := s.requestStore(c)
+	stored, err := h.requestStore(c)
 	if err != nil {
 		return err
 	}
@@ -272,10 +281,10 @@ func (s *Server) deleteRequestsOf(c *gin.Context, user string) error {
 }
 
 // decideRequest returns a handler that gives a pending request a state.
-func (s *Server) decideRequest(state api.RequestState) handler {
+func (h approvalHandlers) decideRequest(state api.RequestState) handler {
 	return func(c *gin.Context) (response, error) {
 		var body api.RequestComment
-		r, err := s.findRequest(c)
+		r, err := h.findRequest(c)
 		if err := cmp.Or(err, decodeOnlyBody(c, &body)); err != nil {
 			return response{}, err
 		}
@@ -284,21 +293,21 @@ func (s *Server) decideRequest(state api.RequestState) handler {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Request.Context()), requestTimeout)
 		defer cancel()
 		decision := api.RequestDecision{State: state, DecidedBy: sessionOf(c).User, Comment: body.Comment}
-		r, err = s.cfg.Requests().Decide(ctx, r.ID, decision)
+		r, err = h.requests().Decide(ctx, r.ID, decision)
 		if err != nil || state != api.RequestApproving {
 			return success(r), err
 		}
 
 		c.Set(failedStepKey, "carry-out-request")
-		failure := s.carryOut(ctx, r)
-		r, err = s.cfg.Requests().Finish(ctx, r, failure)
+		failure := h.carryOut(ctx, r)
+		r, err = h.requests().Finish(ctx, r, failure)
 		return success(r), cmp.Or(failure, err)
 	}
 }
 
 // carryOut makes the change of a request in the name of the session in ctx.
-func (s *Server) carryOut(ctx context.Context, r api.Request) error {
-	switch browser := s.worker.Browser(); r.Kind {
+func (h approvalHandlers) carryOut(ctx context.Context, r api.Request) error {
+	switch browser := h.worker.Browser(); r.Kind {
 	case api.RequestTopic:
 		return browser.CreateTopic(ctx, r.Topic, api.TopicChange{Partitions: r.Partitions})
 	case api.RequestPartitions:
@@ -306,7 +315,7 @@ func (s *Server) carryOut(ctx context.Context, r api.Request) error {
 	case api.RequestOffsets:
 		return browser.SetOffsets(ctx, r.Group, r.Offsets)
 	case api.RequestAccess:
-		return s.access.Change(ctx, access.FromContext(ctx), func(c *access.Changes) (err error) {
+		return h.access.Change(ctx, access.FromContext(ctx), func(c *access.Changes) (err error) {
 			rule := access.Rule{Subject: access.UserPrefix + r.User, From: access.Any}
 			rule.Type, rule.Name = r.Resource()
 			for _, rule.Operation = range r.Operations {

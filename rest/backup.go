@@ -18,12 +18,17 @@ type Backups interface {
 	CancelBackup()
 }
 
-// routeBackup adds the calls for backups. They are answered even before the worker is ready.
-func (s *Server) routeBackup(engine *gin.Engine) {
-	group := engine.Group("/api/v1/broker/backup", s.requireBroker)
-	group.POST("", respond(s.startBackup))
-	group.GET("", respond(s.getBackup))
-	group.DELETE("", respond(s.cancelBackup))
+// backupHandlers serve backups of the broker's data.
+type backupHandlers struct {
+	backups Backups
+}
+
+// route adds the calls for backups. They are answered even before the worker is ready.
+func (h backupHandlers) route(engine *gin.Engine) {
+	group := engine.Group("/api/v1/broker/backup", h.requireBroker)
+	group.POST("", respond(h.startBackup))
+	group.GET("", respond(h.getBackup))
+	group.DELETE("", respond(h.cancelBackup))
 }
 
 // mayBackUp needs a super user. A backup holds all records, the users, and the key for secrets, which no rule grants.
@@ -37,19 +42,19 @@ func mayBackUp(g *guardedCall) error {
 	return api.Errorf(http.StatusForbidden, "%s is no super user, and only those may work with backups", g.session.Principal())
 }
 
-func (s *Server) requireBroker(c *gin.Context) {
-	if s.cfg.Backups == nil {
+func (h backupHandlers) requireBroker(c *gin.Context) {
+	if h.backups == nil {
 		abort(c, api.Errorf(http.StatusNotFound, "This node has no broker, and so no data: ask the server that runs the broker"))
 	}
 }
 
-func (s *Server) startBackup(c *gin.Context) (response, error) {
+func (h backupHandlers) startBackup(c *gin.Context) (response, error) {
 	var request api.BackupRequest
 	if err := decodeBody(c, &request); err != nil {
 		return response{}, err
 	}
 
-	status, err := s.cfg.Backups.StartBackup(request.Path)
+	status, err := h.backups.StartBackup(request.Path)
 	switch {
 	case errors.Is(err, broker.ErrBackupPath):
 		return response{}, api.Errorf(http.StatusBadRequest, "%v", err)
@@ -59,17 +64,17 @@ func (s *Server) startBackup(c *gin.Context) (response, error) {
 	return response{status: http.StatusAccepted, body: describeBackup(status)}, err
 }
 
-func (s *Server) getBackup(*gin.Context) (response, error) {
-	status, exists := s.cfg.Backups.LastBackup()
+func (h backupHandlers) getBackup(*gin.Context) (response, error) {
+	status, exists := h.backups.LastBackup()
 	if !exists {
 		return response{}, api.Errorf(http.StatusNotFound, "No backup was begun since the server started")
 	}
 	return success(describeBackup(status)), nil
 }
 
-func (s *Server) cancelBackup(c *gin.Context) (response, error) {
-	s.cfg.Backups.CancelBackup()
-	return s.getBackup(c)
+func (h backupHandlers) cancelBackup(c *gin.Context) (response, error) {
+	h.backups.CancelBackup()
+	return h.getBackup(c)
 }
 
 func describeBackup(status broker.BackupStatus) api.Backup {

@@ -31,21 +31,28 @@ type busCall struct {
 	bus   string
 }
 
-// routeBuses adds the calls for event buses. The leader responds to changes, and any worker to the others.
-func (s *Server) routeBuses(engine *gin.Engine) {
-	here := func(handle func(busCall) (response, error)) gin.HandlerFunc { return respond(s.withBuses(handle)) }
+// busHandlers serve event buses, and take their events.
+type busHandlers struct {
+	worker   Worker
+	peers    *peerGroup
+	refusals refusalCounter
+}
+
+// route adds the calls for event buses. The leader responds to changes, and any worker to the others.
+func (h busHandlers) route(engine *gin.Engine) {
+	here := func(handle func(busCall) (response, error)) gin.HandlerFunc { return respond(h.withBuses(handle)) }
 	leader := func(repeats repetition, handle func(busCall) (response, error)) gin.HandlerFunc {
-		return respond(s.forward(s.toLeader, repeats, s.withBuses(handle)))
+		return respond(h.peers.forward(h.peers.toLeader, repeats, h.withBuses(handle)))
 	}
 
-	engine.GET("/buses", s.requireReady, here(listBuses))
-	bus := engine.Group("/buses/:bus", s.requireReady)
+	engine.GET("/buses", requireReady(h.worker), here(listBuses))
+	bus := engine.Group("/buses/:bus", requireReady(h.worker))
 	bus.GET("", here(getOfBus((*eventbus.Service).Bus)))
 	bus.PUT("", leader(repeatable, putBus))
 	bus.DELETE("", leader(onlyOnce, deleteBus))
 
-	bus.POST("/events", respond(s.publishEvents))
-	bus.POST("/webhooks/:webhook", respond(s.receiveWebhook))
+	bus.POST("/events", respond(h.publishEvents))
+	bus.POST("/webhooks/:webhook", respond(h.receiveWebhook))
 	bus.POST("/test", here(testBus))
 	bus.GET("/types", here(getOfBus((*eventbus.Service).Types)))
 	bus.GET("/trace", here(traceEvent))
@@ -62,16 +69,16 @@ func (s *Server) routeBuses(engine *gin.Engine) {
 	bus.DELETE("/replays/:replay", leader(onlyOnce, deleteOfBus("replay", (*eventbus.Service).DeleteReplay)))
 }
 
-func (s *Server) buses() (*eventbus.Service, error) {
-	if worker, runsBuses := s.worker.(busWorker); runsBuses {
+func (h busHandlers) buses() (*eventbus.Service, error) {
+	if worker, runsBuses := h.worker.(busWorker); runsBuses {
 		return worker.Buses(), nil
 	}
 	return nil, api.Errorf(http.StatusNotFound, "This worker runs no event buses")
 }
 
-func (s *Server) withBuses(handle func(busCall) (response, error)) handler {
+func (h busHandlers) withBuses(handle func(busCall) (response, error)) handler {
 	return timed(func(ctx context.Context, c *gin.Context) (response, error) {
-		buses, err := s.buses()
+		buses, err := h.buses()
 		if err != nil {
 			return response{}, err
 		}

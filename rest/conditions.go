@@ -17,8 +17,8 @@ type conditionWorker interface {
 
 var errNoConditions = api.Errorf(http.StatusNotImplemented, "this worker knows no conditions")
 
-func (s *Server) acknowledgeConditions(ctx context.Context, c *gin.Context) (response, error) {
-	worker, knowsConditions := s.worker.(conditionWorker)
+func (h connectorHandlers) acknowledgeConditions(ctx context.Context, c *gin.Context) (response, error) {
+	worker, knowsConditions := h.worker.(conditionWorker)
 	if !knowsConditions {
 		return response{}, errNoConditions
 	}
@@ -26,8 +26,8 @@ func (s *Server) acknowledgeConditions(ctx context.Context, c *gin.Context) (res
 	return response{status: http.StatusNoContent}, worker.AcknowledgeConditions(ctx, pathParam(c, "name"), pathParam(c, "code"))
 }
 
-func (s *Server) resync(ctx context.Context, c *gin.Context) (response, error) {
-	worker, knowsConditions := s.worker.(conditionWorker)
+func (h connectorHandlers) resync(ctx context.Context, c *gin.Context) (response, error) {
+	worker, knowsConditions := h.worker.(conditionWorker)
 	if !knowsConditions {
 		return response{}, errNoConditions
 	}

@@ -14,10 +14,65 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
+// connectorHandlers serve connectors and their tasks.
+type connectorHandlers struct {
+	worker       Worker
+	services     connectorServices
+	peers        *peerGroup
+	hidesConsole bool
+}
+
+func (h connectorHandlers) route(engine *gin.Engine) {
+	p := h.peers
+	leader := func(handle handler) gin.HandlerFunc { return p.atLeader(repeatable, handle) }
+	owner := func(handle handler) gin.HandlerFunc { return respond(p.forward(p.toOwner, repeatable, handle)) }
+	changingPipeline := func(handle handler) gin.HandlerFunc { return p.atLeaderIf(isForPipeline, p.toLeader, handle) }
+	readingPipeline := func(handle handler) gin.HandlerFunc { return p.atLeaderIf(isForPipeline, p.toKnownLeader, handle) }
+
+	getServerInfo := func(*gin.Context) (response, error) { return success(h.worker.ServerInfo()), nil }
+	engine.GET("/", h.leadBrowsersToConsole, requireReady(h.worker), respond(getServerInfo))
+
+	root := engine.Group("", requireReady(h.worker))
+	root.GET("/connectors", p.atLeaderIf(h.listsPipelineStatuses, p.toKnownLeader, h.listConnectors))
+	root.POST("/connectors", leader(h.createConnector))
+
+	connector := root.Group("/connectors/:name")
+	connector.GET("", respond(h.getConnector))
+	connector.POST("", leader(h.createFlatConnector))
+	connector.DELETE("", leader(timed(h.deleteConnector)))
+	connector.GET("/config", respond(h.getConfig))
+	connector.PUT("/config", leader(timed(h.putConfig)))
+	connector.PATCH("/config", leader(timed(h.patchConfig)))
+	connector.GET("/status", readingPipeline(h.getStatus))
+	connector.GET("/topics", respond(h.getActiveTopics))
+	connector.PUT("/topics/reset", respond(h.changeBy(http.StatusAccepted, connectorService.ResetActiveTopics)))
+	connector.POST("/signals", refusePipeline, respond(timed(h.sendSignal)))
+	connector.PUT("/pause", changingPipeline(h.changeBy(http.StatusAccepted, connectorService.Pause)))
+	connector.PUT("/resume", changingPipeline(h.changeBy(http.StatusAccepted, connectorService.Resume)))
+	connector.PUT("/stop", leader(h.changeBy(http.StatusNoContent, connectorService.Stop)))
+	connector.POST("/stop", leader(h.changeBy(http.StatusNoContent, connectorService.Stop)))
+	connector.POST("/restart", owner(timed(h.restartConnector)))
+
+	connector.GET("/tasks", respond(h.getTasks))
+	connector.GET("/tasks-config", respond(h.getTaskConfigs))
+	connector.GET("/tasks/:task/status", readingPipeline(h.getTaskStatus))
+	connector.POST("/tasks/:task/restart", owner(timed(h.restartTask)))
+	connector.POST("/tasks", respond(fromWorker(h.worker.PutTasks)))
+	connector.PUT("/fence", respond(fromWorker(h.worker.FenceTasks)))
+
+	ours := root.Group("/api/v1/connectors/:name", refusePipeline)
+	ours.DELETE("/warnings", leader(change(http.StatusNoContent, h.worker.AcknowledgeWarnings)))
+	ours.DELETE("/conditions/:code", leader(timed(h.acknowledgeConditions)))
+	ours.POST("/resync", respond(timed(h.resync)))
+	ours.POST("/reload", p.atLeader(onlyOnce, timed(h.startReload)))
+	ours.GET("/reload", leader(h.getReload))
+	ours.DELETE("/reload", p.atLeader(onlyOnce, timed(h.cancelReload)))
+}
+
 // listConnectors answers with the names of the connectors that the caller may see. With ?expand=status or ?expand=info it answers
 // with their states or configurations.
-func (s *Server) listConnectors(c *gin.Context) (response, error) {
-	listed := s.listedConnectors(c)
+func (h connectorHandlers) listConnectors(c *gin.Context) (response, error) {
+	listed := h.listedConnectors(c)
 	expand, isExpanded := c.GetQueryArray("expand")
 	if !isExpanded {
 		return success(append([]string{}, slices.Sorted(maps.Keys(listed))...)), nil
@@ -37,18 +92,18 @@ func (s *Server) listConnectors(c *gin.Context) (response, error) {
 // listedConnectors returns the connectors that the caller may see, each with its service. Tools delete whatever is listed and not
 // theirs. So the list has only the pipelines that were created as connectors, and none of the connectors to which pipelines
 // compile. With ?parts=true it has those in the place of the pipelines.
-func (s *Server) listedConnectors(c *gin.Context) map[string]connectorService {
-	hasPipelines := s.pipelines != nil && !isQueryTrue(c, "parts")
+func (h connectorHandlers) listedConnectors(c *gin.Context) map[string]connectorService {
+	hasPipelines := h.services.pipelines != nil && !isQueryTrue(c, "parts")
 
 	listed := map[string]connectorService{}
-	for _, name := range s.worker.Connectors() {
-		if isPart := hasPipelines && s.pipelines.IsPartOfPipeline(name); !isPart && maySee(sessionOf(c), name) {
-			listed[name] = pluginConnectors{s.worker}
+	for _, name := range h.worker.Connectors() {
+		if isPart := hasPipelines && h.services.pipelines.IsPartOfPipeline(name); !isPart && maySee(sessionOf(c), name) {
+			listed[name] = pluginConnectors{h.worker}
 		}
 	}
 	if hasPipelines {
-		for _, name := range s.pipelines.ConnectorPipelines(c.Request.Context()) {
-			listed[name] = pipelineconnector.Adapter{Worker: s.pipelines}
+		for _, name := range h.services.pipelines.ConnectorPipelines(c.Request.Context()) {
+			listed[name] = pipelineconnector.Adapter{Worker: h.services.pipelines}
 		}
 	}
 	return listed
@@ -76,7 +131,7 @@ func expandConnector(ctx context.Context, service connectorService, name string,
 	return e, true
 }
 
-func (s *Server) createConnector(c *gin.Context) (response, error) {
+func (h connectorHandlers) createConnector(c *gin.Context) (response, error) {
 	var request api.CreateRequest
 	if err := decodeBody(c, &request); err != nil {
 		return response{}, err
@@ -84,30 +139,30 @@ func (s *Server) createConnector(c *gin.Context) (response, error) {
 	if request.Config == nil {
 		return response{}, api.Errorf(http.StatusBadRequest, `the request has no "config" object`)
 	}
-	return s.create(c, request)
+	return h.create(c, request)
 }
 
-func (s *Server) create(c *gin.Context, request api.CreateRequest) (response, error) {
+func (h connectorHandlers) create(c *gin.Context, request api.CreateRequest) (response, error) {
 	ctx, cancel := requestContext(c)
 	defer cancel()
-	info, err := s.connectorsOf(c).Create(ctx, request)
+	info, err := h.services.connectorsOf(c).Create(ctx, request)
 	if err != nil {
 		return response{}, err
 	}
 	return created(c, info), nil
 }
 
-func (s *Server) getConnector(c *gin.Context) (response, error) {
-	info, err := s.connectorsOf(c).Info(c.Request.Context(), pathParam(c, "name"))
+func (h connectorHandlers) getConnector(c *gin.Context) (response, error) {
+	info, err := h.services.connectorsOf(c).Info(c.Request.Context(), pathParam(c, "name"))
 	return success(info), err
 }
 
-func (s *Server) getConfig(c *gin.Context) (response, error) {
-	info, err := s.connectorsOf(c).Info(c.Request.Context(), pathParam(c, "name"))
+func (h connectorHandlers) getConfig(c *gin.Context) (response, error) {
+	info, err := h.services.connectorsOf(c).Info(c.Request.Context(), pathParam(c, "name"))
 	return success(info.Config), err
 }
 
-func (s *Server) putConfig(ctx context.Context, c *gin.Context) (response, error) {
+func (h connectorHandlers) putConfig(ctx context.Context, c *gin.Context) (response, error) {
 	var config api.Config
 	if err := decodeBody(c, &config); err != nil {
 		return response{}, err
@@ -116,7 +171,7 @@ func (s *Server) putConfig(ctx context.Context, c *gin.Context) (response, error
 		return response{}, api.Errorf(http.StatusBadRequest, "the body must be the configuration, a flat JSON object")
 	}
 
-	info, isNew, err := s.connectorsOf(c).PutConfig(ctx, pathParam(c, "name"), config)
+	info, isNew, err := h.services.connectorsOf(c).PutConfig(ctx, pathParam(c, "name"), config)
 	if err != nil {
 		return response{}, err
 	}
@@ -126,20 +181,20 @@ func (s *Server) putConfig(ctx context.Context, c *gin.Context) (response, error
 	return success(info), nil
 }
 
-func (s *Server) patchConfig(ctx context.Context, c *gin.Context) (response, error) {
+func (h connectorHandlers) patchConfig(ctx context.Context, c *gin.Context) (response, error) {
 	var patch api.Patch
 	if err := decodeBody(c, &patch); err != nil {
 		return response{}, err
 	}
 
-	info, err := s.connectorsOf(c).PatchConfig(ctx, pathParam(c, "name"), patch)
+	info, err := h.services.connectorsOf(c).PatchConfig(ctx, pathParam(c, "name"), patch)
 	return success(info), err
 }
 
 // deleteConnector answers without a body, as Kafka Connect does, unless the user has to learn that something is left.
-func (s *Server) deleteConnector(ctx context.Context, c *gin.Context) (response, error) {
+func (h connectorHandlers) deleteConnector(ctx context.Context, c *gin.Context) (response, error) {
 	options := api.DeleteOptions{KeepResources: isQueryTrue(c, "keep_resources")}
-	result, err := s.connectorsOf(c).Delete(ctx, pathParam(c, "name"), options)
+	result, err := h.services.connectorsOf(c).Delete(ctx, pathParam(c, "name"), options)
 	if len(result.Warnings) > 0 {
 		return success(result), err
 	}
@@ -155,9 +210,9 @@ func change(status int, do func(ctx context.Context, connector string) error) ha
 }
 
 // changeBy is like change for a method of the connector's service.
-func (s *Server) changeBy(status int, do func(connectorService, context.Context, string) error) handler {
+func (h connectorHandlers) changeBy(status int, do func(connectorService, context.Context, string) error) handler {
 	return timed(func(ctx context.Context, c *gin.Context) (response, error) {
-		return response{status: status}, do(s.connectorsOf(c), ctx, pathParam(c, "name"))
+		return response{status: status}, do(h.services.connectorsOf(c), ctx, pathParam(c, "name"))
 	})
 }
 
@@ -173,21 +228,21 @@ func fromWorker(do func(ctx context.Context, connector string, signed peer.Signe
 	})
 }
 
-func (s *Server) getStatus(c *gin.Context) (response, error) {
-	status, err := s.connectorsOf(c).Status(c.Request.Context(), pathParam(c, "name"))
+func (h connectorHandlers) getStatus(c *gin.Context) (response, error) {
+	status, err := h.services.connectorsOf(c).Status(c.Request.Context(), pathParam(c, "name"))
 	return success(status), err
 }
 
-func (s *Server) getActiveTopics(c *gin.Context) (response, error) {
+func (h connectorHandlers) getActiveTopics(c *gin.Context) (response, error) {
 	name := pathParam(c, "name")
-	topics, err := s.connectorsOf(c).ActiveTopics(c.Request.Context(), name)
+	topics, err := h.services.connectorsOf(c).ActiveTopics(c.Request.Context(), name)
 	return success(map[string]api.TopicsInfo{name: {Topics: topics}}), err
 }
 
 // maxSignalBytes limits the body of a signal.
 const maxSignalBytes = 64 << 10
 
-func (s *Server) sendSignal(ctx context.Context, c *gin.Context) (response, error) {
+func (h connectorHandlers) sendSignal(ctx context.Context, c *gin.Context) (response, error) {
 	var signal api.Signal
 	c.Request.Body = http.MaxBytesReader(c.Writer, c.Request.Body, maxSignalBytes)
 	if err := decodeBody(c, &signal); err != nil {
@@ -197,13 +252,13 @@ func (s *Server) sendSignal(ctx context.Context, c *gin.Context) (response, erro
 		return response{}, api.Errorf(http.StatusBadRequest, "%v", err)
 	}
 
-	info, err := s.worker.Signal(ctx, pathParam(c, "name"), signal)
+	info, err := h.worker.Signal(ctx, pathParam(c, "name"), signal)
 	return response{status: http.StatusAccepted, body: info}, err
 }
 
 // restartConnector restarts a connector without its tasks. If the query parameter includeTasks or onlyFailed is set, it
 // instead asks all workers to restart their parts of the connector, as far as the parameters say.
-func (s *Server) restartConnector(ctx context.Context, c *gin.Context) (response, error) {
+func (h connectorHandlers) restartConnector(ctx context.Context, c *gin.Context) (response, error) {
 	includeTasks, err := optionQuery(c, "includeTasks")
 	if err != nil {
 		return response{}, err
@@ -215,19 +270,19 @@ func (s *Server) restartConnector(ctx context.Context, c *gin.Context) (response
 
 	name := pathParam(c, "name")
 	if !includeTasks && !onlyFailed {
-		return response{status: http.StatusNoContent}, s.connectorsOf(c).RestartConnector(ctx, name)
+		return response{status: http.StatusNoContent}, h.services.connectorsOf(c).RestartConnector(ctx, name)
 	}
-	status, err := s.connectorsOf(c).RequestRestart(ctx, name, includeTasks, onlyFailed)
+	status, err := h.services.connectorsOf(c).RequestRestart(ctx, name, includeTasks, onlyFailed)
 	return response{status: http.StatusAccepted, body: status}, err
 }
 
-func (s *Server) getTasks(c *gin.Context) (response, error) {
-	tasks, err := s.connectorsOf(c).Tasks(c.Request.Context(), pathParam(c, "name"))
+func (h connectorHandlers) getTasks(c *gin.Context) (response, error) {
+	tasks, err := h.services.connectorsOf(c).Tasks(c.Request.Context(), pathParam(c, "name"))
 	return success(tasks), err
 }
 
-func (s *Server) getTaskConfigs(c *gin.Context) (response, error) {
-	tasks, err := s.connectorsOf(c).Tasks(c.Request.Context(), pathParam(c, "name"))
+func (h connectorHandlers) getTaskConfigs(c *gin.Context) (response, error) {
+	tasks, err := h.services.connectorsOf(c).Tasks(c.Request.Context(), pathParam(c, "name"))
 	configs := map[string]map[string]string{}
 	for _, task := range tasks {
 		configs[task.ID.String()] = task.Config
@@ -244,12 +299,12 @@ func taskParam(c *gin.Context) (api.TaskID, error) {
 	return api.TaskID{Connector: pathParam(c, "name"), Task: task}, nil
 }
 
-func (s *Server) getTaskStatus(c *gin.Context) (response, error) {
+func (h connectorHandlers) getTaskStatus(c *gin.Context) (response, error) {
 	id, err := taskParam(c)
 	if err != nil {
 		return response{}, err
 	}
-	status, err := s.connectorsOf(c).Status(c.Request.Context(), id.Connector)
+	status, err := h.services.connectorsOf(c).Status(c.Request.Context(), id.Connector)
 	if err != nil {
 		return response{}, err
 	}
@@ -261,11 +316,11 @@ func (s *Server) getTaskStatus(c *gin.Context) (response, error) {
 	return response{}, api.Errorf(http.StatusNotFound, "No status found for task %s", id)
 }
 
-func (s *Server) restartTask(ctx context.Context, c *gin.Context) (response, error) {
+func (h connectorHandlers) restartTask(ctx context.Context, c *gin.Context) (response, error) {
 	id, err := taskParam(c)
 	if err != nil {
 		return response{}, err
 	}
 
-	return response{status: http.StatusNoContent}, s.connectorsOf(c).RestartTask(ctx, id)
+	return response{status: http.StatusNoContent}, h.services.connectorsOf(c).RestartTask(ctx, id)
 }

@@ -27,8 +27,8 @@ func redirectToConsole(c *gin.Context) {
 }
 
 // leadBrowsersToConsole is for GET /. Java's clients name HTML by default, but not XHTML as browsers do.
-func (s *Server) leadBrowsersToConsole(c *gin.Context) {
-	if !s.cfg.HidesConsole && strings.Contains(c.GetHeader("Accept"), "application/xhtml+xml") {
+func (h connectorHandlers) leadBrowsersToConsole(c *gin.Context) {
+	if !h.hidesConsole && strings.Contains(c.GetHeader("Accept"), "application/xhtml+xml") {
 		redirectToConsole(c)
 	}
 }

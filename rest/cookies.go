@@ -132,18 +132,27 @@ func setCookie(c *gin.Context, value string, maxAge int) {
 	})
 }
 
-func (s *Server) routeSession(engine *gin.Engine) {
-	engine.GET("/api/v1/session", respond(s.getSession))
-	engine.POST("/api/v1/session", respond(s.beginSession))
-	engine.DELETE("/api/v1/session", respond(s.endSession))
+// sessionHandlers serve the login of a browser.
+type sessionHandlers struct {
+	auth       *authenticator
+	hasSchemas bool
+	hasMQTT    bool
+	cookies    *cookieJar
+	access     *access.Store
+}
+
+func (h sessionHandlers) route(engine *gin.Engine) {
+	engine.GET("/api/v1/session", respond(h.getSession))
+	engine.POST("/api/v1/session", respond(h.beginSession))
+	engine.DELETE("/api/v1/session", respond(h.endSession))
 }
 
 // getSession says who the caller is. It needs no login, so that the console can learn whether it has to ask for one.
-func (s *Server) getSession(c *gin.Context) (response, error) {
+func (h sessionHandlers) getSession(c *gin.Context) (response, error) {
 	session := sessionOf(c)
-	info := api.Session{NeedsLogin: s.needsLogin(), Methods: []string{}, Rights: []string{}}
+	info := api.Session{NeedsLogin: h.auth.needsLogin(), Methods: []string{}, Rights: []string{}}
 	for _, method := range []LoginMethod{BasicLogin, BearerLogin} {
-		if s.accepts(method) {
+		if h.auth.accepts(method) {
 			info.Methods = append(info.Methods, string(method))
 		}
 	}
@@ -151,17 +160,17 @@ func (s *Server) getSession(c *gin.Context) (response, error) {
 	if session.User != access.Anonymous {
 		info.User = session.User
 	}
-	if info.IsLoggedIn = !info.NeedsLogin || info.User != "" || s.accepts(NoLogin); info.IsLoggedIn {
+	if info.IsLoggedIn = !info.NeedsLogin || info.User != "" || h.auth.accepts(NoLogin); info.IsLoggedIn {
 		info.Rights = rightsOn(session, access.Cluster, access.ClusterName)
 		info.MayCreate = session.IsAllowedAny(access.Create, access.Connector)
-		info.HasSchemas = s.cfg.Schemas != nil
-		info.HasMQTT = s.cfg.MQTT != nil
+		info.HasSchemas = h.hasSchemas
+		info.HasMQTT = h.hasMQTT
 	}
 	return success(info), nil
 }
 
 // beginSession sets a cookie for the credentials of the call. One cookie does not get another, which would never end.
-func (s *Server) beginSession(c *gin.Context) (response, error) {
+func (h sessionHandlers) beginSession(c *gin.Context) (response, error) {
 	session := sessionOf(c)
 	if c.GetHeader("Authorization") == "" || session.User == access.Anonymous || session.IsLocal() {
 		return response{}, api.Errorf(http.StatusBadRequest, "this request needs a password or a token, and a server with users")
@@ -171,19 +180,19 @@ func (s *Server) beginSession(c *gin.Context) (response, error) {
 	if end := time.Now().Add(cookieLifetime); identity.Until.IsZero() || identity.Until.After(end) {
 		identity.Until = end
 	}
-	cookie := s.cookies.add(s.access.NewSession(session.Origin, identity))
+	cookie := h.cookies.add(h.access.NewSession(session.Origin, identity))
 	if cookie == "" {
 		return response{}, api.Errorf(http.StatusServiceUnavailable, "%d browsers are logged in already", maxCookies)
 	}
 
 	session.Record(audit.Session, "", "logged in to the console")
 	setCookie(c, cookie, int(cookieLifetime.Seconds()))
-	return s.getSession(c)
+	return h.getSession(c)
 }
 
-func (s *Server) endSession(c *gin.Context) (response, error) {
-	if login := s.cookies.find(c.Request); login != nil {
-		s.cookies.remove(login)
+func (h sessionHandlers) endSession(c *gin.Context) (response, error) {
+	if login := h.cookies.find(c.Request); login != nil {
+		h.cookies.remove(login)
 		sessionOf(c).Record(audit.Session, "", "logged out of the console")
 	}
 	setCookie(c, "", -1)

@@ -19,7 +19,21 @@ const replayTimeout = forwardTimeout - 20*time.Second
 // compareTimeout bounds how long a list reads topics to find the dead letters that are superseded.
 const compareTimeout = 10 * time.Second
 
-func (s *Server) listDeadLetters(ctx context.Context, c *gin.Context) (response, error) {
+// deadLetterHandlers serve the dead letters of connectors.
+type deadLetterHandlers struct {
+	worker Worker
+	peers  *peerGroup
+}
+
+func (h deadLetterHandlers) route(engine *gin.Engine) {
+	letters := engine.Group("/api/v1/connectors/:name/dlq", requireReady(h.worker), refusePipeline)
+	letters.GET("", respond(timed(h.listDeadLetters)))
+	letters.GET("/records/:id", respond(timed(h.getDeadLetter)))
+	letters.POST("/replay", h.peers.atLeader(onlyOnce, h.replayDeadLetters))
+	letters.POST("/discard", h.peers.atLeader(onlyOnce, h.discardDeadLetters))
+}
+
+func (h deadLetterHandlers) listDeadLetters(ctx context.Context, c *gin.Context) (response, error) {
 	limit, err := parseLetterLimit(c, "compare")
 	if err != nil {
 		return response{}, err
@@ -33,9 +47,9 @@ func (s *Server) listDeadLetters(ctx context.Context, c *gin.Context) (response,
 		return response{}, err
 	}
 
-	page, err := s.worker.DeadLetters(ctx, pathParam(c, "name"), from, limit)
+	page, err := h.worker.DeadLetters(ctx, pathParam(c, "name"), from, limit)
 	if err == nil && compares {
-		if err := s.markSuperseded(ctx, pathParam(c, "name"), page.Items); err != nil {
+		if err := h.markSuperseded(ctx, pathParam(c, "name"), page.Items); err != nil {
 			page.NotCompared = err.Error()
 		}
 	}
@@ -43,7 +57,7 @@ func (s *Server) listDeadLetters(ctx context.Context, c *gin.Context) (response,
 }
 
 // markSuperseded marks the waiting dead letters that are superseded. After an error, some or all of the marks are missing.
-func (s *Server) markSuperseded(ctx context.Context, connector string, letters []api.DeadLetter) error {
+func (h deadLetterHandlers) markSuperseded(ctx context.Context, connector string, letters []api.DeadLetter) error {
 	var waiting []string
 	for _, letter := range letters {
 		if letter.IsWaiting() {
@@ -60,14 +74,14 @@ func (s *Server) markSuperseded(ctx context.Context, connector string, letters [
 
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	superseded, err := s.worker.FindSuperseded(ctx, connector, ids)
+	superseded, err := h.worker.FindSuperseded(ctx, connector, ids)
 	for i := range letters {
 		letters[i].Superseded = slices.Contains(superseded, letters[i].ID)
 	}
 	return err
 }
 
-func (s *Server) discardDeadLetters(c *gin.Context) (response, error) {
+func (h deadLetterHandlers) discardDeadLetters(c *gin.Context) (response, error) {
 	if err := checkQuery(c, "dry_run"); err != nil {
 		return response{}, err
 	}
@@ -87,21 +101,21 @@ func (s *Server) discardDeadLetters(c *gin.Context) (response, error) {
 
 	ctx, cancel := requestContext(c)
 	defer cancel()
-	result, err := s.worker.Discard(ctx, pathParam(c, "name"), ids, isDryRun)
+	result, err := h.worker.Discard(ctx, pathParam(c, "name"), ids, isDryRun)
 	return success(result), err
 }
 
-func (s *Server) getDeadLetter(ctx context.Context, c *gin.Context) (response, error) {
+func (h deadLetterHandlers) getDeadLetter(ctx context.Context, c *gin.Context) (response, error) {
 	id, err := parseLetterID(pathParam(c, "id"))
 	if err != nil {
 		return response{}, err
 	}
 
-	record, err := s.worker.DeadLetter(ctx, pathParam(c, "name"), id)
+	record, err := h.worker.DeadLetter(ctx, pathParam(c, "name"), id)
 	return success(record), err
 }
 
-func (s *Server) replayDeadLetters(c *gin.Context) (response, error) {
+func (h deadLetterHandlers) replayDeadLetters(c *gin.Context) (response, error) {
 	request, err := parseReplayRequest(c)
 	if err != nil {
 		return response{}, err
@@ -110,7 +124,7 @@ func (s *Server) replayDeadLetters(c *gin.Context) (response, error) {
 	// If the replay ended with its caller, nobody would know whether the record that was under way is in its topic.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Request.Context()), replayTimeout)
 	defer cancel()
-	result, err := s.worker.Replay(ctx, pathParam(c, "name"), request)
+	result, err := h.worker.Replay(ctx, pathParam(c, "name"), request)
 	return success(result), err
 }
 

@@ -2,6 +2,8 @@
 // /health, /metrics and alerts. It turns requests into calls of the [Worker] interface, and their results into JSON.
 // Errors of a worker have a kind (package internal/errs), which decides the HTTP status of the answer.
 //
+// Each resource has a type for its handlers, in the file with its name. routes.go puts them together.
+//
 // Some calls must be answered by a certain worker: only the leader writes configurations, and only the worker
 // that runs a connector or task restarts it. If another worker gets such a call, it forwards the call, and tries again while
 // the group is rebalancing. So users may call any worker at any time.

@@ -19,16 +19,16 @@ type eventBody struct {
 	bytes []byte
 }
 
-func (s *Server) publishEvents(c *gin.Context) (response, error) {
+func (h busHandlers) publishEvents(c *gin.Context) (response, error) {
 	events, err := cloudevent.ParseRequest(c.Request.Header, bodyOfEvents(c))
 	if err != nil {
 		return response{}, refuseEvent(c, err)
 	}
-	return s.publish(c, events)
+	return h.publish(c, events)
 }
 
-func (s *Server) receiveWebhook(c *gin.Context) (response, error) {
-	buses, err := s.buses()
+func (h busHandlers) receiveWebhook(c *gin.Context) (response, error) {
+	buses, err := h.buses()
 	if err != nil {
 		return response{}, err
 	}
@@ -36,7 +36,7 @@ func (s *Server) receiveWebhook(c *gin.Context) (response, error) {
 	r := c.Request
 	events, err := buses.ParseWebhook(r.Context(), pathParam(c, "bus"), pathParam(c, "webhook"), r.Header, bodyOfEvents(c))
 	if errors.Is(err, webhook.ErrUnverified) {
-		s.countRefusal(badLogin)
+		h.refusals.count(badLogin)
 		c.Header("Connection", "close")
 	}
 	if err != nil {
@@ -46,12 +46,12 @@ func (s *Server) receiveWebhook(c *gin.Context) (response, error) {
 	if conn := connectionOf(connOf(r)); conn != nil {
 		conn.ticket.EndLogin()
 	}
-	return s.publish(c, events)
+	return h.publish(c, events)
 }
 
 // publish responds when the events are durable. For a batch, the response lists those that were refused.
-func (s *Server) publish(c *gin.Context, events []cloudevent.Parsed) (response, error) {
-	buses, err := s.buses()
+func (h busHandlers) publish(c *gin.Context, events []cloudevent.Parsed) (response, error) {
+	buses, err := h.buses()
 	if err == nil {
 		err = buses.Publish(c.Request.Context(), pathParam(c, "bus"), events)
 	}

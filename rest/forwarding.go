@@ -41,15 +41,15 @@ const (
 type route func(ctx context.Context, c *gin.Context) (workerURL string, err error)
 
 // toLeader is the route of calls that write configurations.
-func (s *Server) toLeader(ctx context.Context, _ *gin.Context) (workerURL string, err error) {
-	return s.worker.Leader(ctx)
+func (p *peerGroup) toLeader(ctx context.Context, _ *gin.Context) (workerURL string, err error) {
+	return p.worker.Leader(ctx)
 }
 
 // toOwner is the route of restarts: they go to the worker that runs the connector or the task. A restart that
 // concerns several of them goes to the leader, and so does each restart in a pipeline.
-func (s *Server) toOwner(ctx context.Context, c *gin.Context) (workerURL string, err error) {
+func (p *peerGroup) toOwner(ctx context.Context, c *gin.Context) (workerURL string, err error) {
 	if isForPipeline(c) {
-		return s.worker.Leader(ctx)
+		return p.worker.Leader(ctx)
 	}
 
 	id := api.TaskID{Connector: pathParam(c, "name"), Task: -1} // -1: the connector itself
@@ -60,14 +60,14 @@ func (s *Server) toOwner(ctx context.Context, c *gin.Context) (workerURL string,
 		}
 		id.Task = task
 	} else if isQueryTrue(c, "includeTasks") || isQueryTrue(c, "onlyFailed") {
-		return s.worker.Leader(ctx)
+		return p.worker.Leader(ctx)
 	}
 
-	tasks, err := s.worker.Tasks(id.Connector)
+	tasks, err := p.worker.Tasks(id.Connector)
 	if err != nil || id.Task < -1 || id.Task >= len(tasks) {
 		return "", nil // there is no such connector or task, and the handler says so
 	}
-	return s.worker.Owner(ctx, id)
+	return p.worker.Owner(ctx, id)
 }
 
 // repetition says whether a call may be sent again after its answer was lost. The first attempt may have had its effect.
@@ -80,14 +80,14 @@ const (
 
 // forward returns a handler that lets the right worker answer each call. The route says which one that is. If it is this
 // worker, handle answers.
-func (s *Server) forward(to route, repeats repetition, handle handler) handler {
+func (p *peerGroup) forward(to route, repeats repetition, handle handler) handler {
 	return func(c *gin.Context) (response, error) {
 		body, err := readBody(c)
 		if err != nil {
 			return response{}, err
 		}
 		call := &forwardedCall{
-			server:     s,
+			peers:      p,
 			c:          c,
 			body:       body,
 			to:         to,
@@ -105,9 +105,14 @@ func (s *Server) forward(to route, repeats repetition, handle handler) handler {
 	}
 }
 
+// atLeader returns a handler that lets the leader answer each call.
+func (p *peerGroup) atLeader(repeats repetition, handle handler) gin.HandlerFunc {
+	return respond(p.forward(p.toLeader, repeats, handle))
+}
+
 // forwardedCall is a call that only a certain worker can answer. It may be this one.
 type forwardedCall struct {
-	server  *Server
+	peers   *peerGroup
 	c       *gin.Context
 	body    []byte
 	to      route
@@ -206,7 +211,7 @@ func (f *forwardedCall) askWorker(ctx context.Context, workerURL string) (respon
 		return response{}, retryError{err}
 	}
 
-	answer, err := f.server.callPeer(request, f.body)
+	answer, err := f.peers.callPeer(request, f.body)
 	if err != nil {
 		var operation *net.OpError
 		if errors.As(err, &operation) && operation.Op == "dial" || errors.Is(err, errNoSessionKey) {
@@ -235,8 +240,8 @@ func (f *forwardedCall) askWorker(ctx context.Context, workerURL string) (respon
 		if f.isDueToLostAnswer(apiError) {
 			return f.recoverLostAnswer(ctx, apiError)
 		}
-	} else if err := f.server.worker.CatchUp(ctx); err != nil {
-		f.server.log.Warn("reading what another worker wrote failed",
+	} else if err := f.peers.worker.CatchUp(ctx); err != nil {
+		f.peers.log.Warn("reading what another worker wrote failed",
 			"error", err) // what is read here may be out of date for a while
 	}
 

@@ -12,16 +12,21 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// routeGroupLetters adds the calls for the dead letters of share groups. Kafka's protocol has no requests for them.
-func (s *Server) routeGroupLetters(engine *gin.Engine) {
-	group := engine.Group("/api/v1/groups/:group/dlq", s.requireShareGroups)
-	group.GET("", respond(s.listGroupLetters))
-	group.POST("/replay", respond(s.changeGroupLetters(sharegroup.Replay, "replayed")))
-	group.POST("/discard", respond(s.changeGroupLetters(sharegroup.Discard, "discarded")))
+// groupLetterHandlers serve the dead letters of share groups.
+type groupLetterHandlers struct {
+	shareGroups *sharegroup.Coordinator
 }
 
-func (s *Server) requireShareGroups(c *gin.Context) {
-	if s.cfg.ShareGroups == nil {
+// route adds the calls for the dead letters of share groups. Kafka's protocol has no requests for them.
+func (h groupLetterHandlers) route(engine *gin.Engine) {
+	group := engine.Group("/api/v1/groups/:group/dlq", h.requireShareGroups)
+	group.GET("", respond(h.listGroupLetters))
+	group.POST("/replay", respond(h.changeGroupLetters(sharegroup.Replay, "replayed")))
+	group.POST("/discard", respond(h.changeGroupLetters(sharegroup.Discard, "discarded")))
+}
+
+func (h groupLetterHandlers) requireShareGroups(c *gin.Context) {
+	if h.shareGroups == nil {
 		abort(c, api.Errorf(http.StatusNotFound,
 			"Only the bundled broker keeps dead letters of share groups, and this node has none: ask the server that runs it"))
 	}
@@ -43,7 +48,7 @@ func mayChangeGroupLetters(g *guardedCall) error {
 	return err
 }
 
-func (s *Server) listGroupLetters(c *gin.Context) (response, error) {
+func (h groupLetterHandlers) listGroupLetters(c *gin.Context) (response, error) {
 	limit, err := parseLetterLimit(c)
 	if err != nil {
 		return response{}, err
@@ -56,7 +61,7 @@ func (s *Server) listGroupLetters(c *gin.Context) (response, error) {
 	}
 
 	isVisible := func(topic string) bool { return sessionOf(c).IsAllowed(access.Describe, access.Topic, topic) }
-	letters, err := s.cfg.ShareGroups.DeadLetters(pathParam(c, "group"), from, limit+1, isVisible)
+	letters, err := h.shareGroups.DeadLetters(pathParam(c, "group"), from, limit+1, isVisible)
 	page := api.GroupLetters{Items: []api.GroupLetter{}}
 	if len(letters) > limit {
 		letters, page.Next = letters[:limit], letters[limit].String()
@@ -76,7 +81,7 @@ func (s *Server) listGroupLetters(c *gin.Context) (response, error) {
 }
 
 // changeGroupLetters returns the handler for an action. done is the result of a dead letter for which it succeeds.
-func (s *Server) changeGroupLetters(action sharegroup.LetterAction, done string) func(*gin.Context) (response, error) {
+func (h groupLetterHandlers) changeGroupLetters(action sharegroup.LetterAction, done string) func(*gin.Context) (response, error) {
 	return func(c *gin.Context) (response, error) {
 		if err := checkQuery(c, "dry_run"); err != nil {
 			return response{}, err
@@ -90,7 +95,7 @@ func (s *Server) changeGroupLetters(action sharegroup.LetterAction, done string)
 			return response{}, err
 		}
 
-		refusals, err := s.cfg.ShareGroups.RemoveDeadLetters(pathParam(c, "group"),
+		refusals, err := h.shareGroups.RemoveDeadLetters(pathParam(c, "group"),
 			sharegroup.Removal{Messages: messages, Action: action, IsDryRun: isDryRun})
 		var result api.ReplayResult
 		for i, refusal := range refusals {

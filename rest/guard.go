@@ -79,7 +79,7 @@ func (s *Server) guard(e *endpoint) gin.HandlerFunc {
 // admit logs the caller in, and returns an error if the call needs a login that it does not have.
 func (g *guardedCall) admit() error {
 	s := g.server
-	if !s.knowsAccess() {
+	if !s.auth.knowsAccess() {
 		if g.isForHealth() || strings.HasPrefix(g.c.FullPath(), consolePath) {
 			return nil
 		}
@@ -110,7 +110,7 @@ func (g *guardedCall) admit() error {
 		conn.ticket.EndLogin()
 	case isFromPublisher(g.c.Request): // of a webhook; a wrong signature closes the connection
 	case !conn.anonymousCalls.Allow():
-		s.countRefusal(tooFastAnonymous)
+		s.refusals.count(tooFastAnonymous)
 		return conn.anonymousCalls.Wait(g.c.Request.Context())
 	}
 	return nil
@@ -142,9 +142,9 @@ func (g *guardedCall) readBody() (release func(), err error) {
 		r.Body = http.NoBody
 		return release, nil
 	}
-	needsJSON := r.ContentLength != 0 && s.needsLogin() && !g.endpoint.isLocal && !g.right.hasEvents
+	needsJSON := r.ContentLength != 0 && s.auth.needsLogin() && !g.endpoint.isLocal && !g.right.hasEvents
 	if needsJSON && !isJSON(r.Header.Get("Content-Type")) {
-		s.countRefusal(badContentType)
+		s.refusals.count(badContentType)
 		return release, api.Errorf(http.StatusUnsupportedMediaType, "A body needs the header Content-Type: application/json")
 	}
 
@@ -157,14 +157,14 @@ func (g *guardedCall) readBody() (release func(), err error) {
 	}
 	release, fits := budget.reserveFor(caller, size)
 	if !fits {
-		s.countRefusal(noBodyMemory)
+		s.refusals.count(noBodyMemory)
 		g.c.Header("Retry-After", "5")
 		return release, api.Errorf(http.StatusServiceUnavailable, busyMessage)
 	}
 
 	if g.body, err = readBody(g.c); err != nil {
 		if toAPIError(err).ErrorCode == http.StatusRequestEntityTooLarge {
-			s.countRefusal(bodyTooLarge)
+			s.refusals.count(bodyTooLarge)
 		}
 		return release, err
 	}
@@ -178,10 +178,10 @@ func (g *guardedCall) readBody() (release func(), err error) {
 	}
 
 	// Without a login, a body is only hashed until it is known to be signed by a worker. Parsing it takes much more memory.
-	if g.isLoggedIn || !s.needsLogin() {
+	if g.isLoggedIn || !s.auth.needsLogin() {
 		g.body = textfile.Decode(g.body) // here, so that all checks see what the handler sees
 		if reason, err := checkJSONLimits(g.body); err != nil {
-			s.countRefusal(reason)
+			s.refusals.count(reason)
 			return release, err
 		}
 	}
@@ -209,13 +209,13 @@ func (g *guardedCall) decode(v any) error {
 func (g *guardedCall) serve() {
 	c := g.c
 	g.notePipeline()
-	if !g.server.needsLogin() || g.isForScraper() {
+	if !g.server.auth.needsLogin() || g.isForScraper() {
 		c.Request = c.Request.WithContext(access.NewContext(c.Request.Context(), g.session))
 		c.Next()
 		return
 	}
 
-	ctx, stop := g.server.whileValid(c.Request.Context(), g.session)
+	ctx, stop := g.server.auth.whileValid(c.Request.Context(), g.session)
 	defer stop()
 	c.Request = c.Request.WithContext(ctx)
 	if err := g.right.check(g); err != nil {
@@ -240,7 +240,7 @@ func (g *guardedCall) serve() {
 
 // refuse answers with an error, in the form that the clients of the call know.
 func (g *guardedCall) refuse(err error) {
-	if !g.isLoggedIn && g.server.needsLogin() {
+	if !g.isLoggedIn && g.server.auth.needsLogin() {
 		g.c.Header("Connection", "close") // so that its body is not waited for
 	}
 	if ofSchemas, ok := errors.AsType[schemaRefusal](err); ok {
@@ -252,7 +252,7 @@ func (g *guardedCall) refuse(err error) {
 
 	answer := toAPIError(err)
 	if answer.ErrorCode == http.StatusUnauthorized && g.c.GetHeader(consoleHeader) == "" {
-		g.server.challenge(g.c.Writer.Header())
+		g.server.auth.challenge(g.c.Writer.Header())
 	}
 	abort(g.c, answer)
 }

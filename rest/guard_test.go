@@ -102,7 +102,7 @@ func refusalsFor(t *testing.T, s *Server, reason string) float64 {
 
 func allRoutes(s *Server) gin.RoutesInfo {
 	engine := s.newEngine()
-	for _, add := range append(s.workerRoutes(), s.routeSchemas, s.routeAdmin, routeOpenAPI, routeConsole) {
+	for _, add := range append(s.workerRoutes(), schemaHandlers{}.routeAll, s.loggerHandlers().route, routeOpenAPI, routeConsole) {
 		add(engine)
 	}
 	return engine.Routes()
@@ -438,7 +438,7 @@ func TestNoWorkerGetsTheCallersPassword(t *testing.T) {
 	}))
 	defer leader.Close()
 	s := New(newSecuredConfig(t), &fakeWorker{isReady: true, leaderURL: leader.URL, sessionKey: peer.Default.NewKey(time.Now())})
-	defer s.peers.CloseIdleConnections()
+	defer s.peers.client.CloseIdleConnections()
 
 	expectAnswer(t, s, requestAs("admin", "PUT /connectors/c/config", `{}`), 401, "log in")
 }

@@ -22,10 +22,10 @@ type jobWorker interface {
 type jobHandler func(context.Context, jobWorker, *gin.Context) (response, error)
 
 // routeJobs adds the requests for jobs. The worker that runs the source's task responds to them.
-func (s *Server) routeJobs(root *gin.RouterGroup) {
+func (h pipelineHandlers) routeJobs(root *gin.RouterGroup) {
 	route := func(repeats repetition, handle jobHandler) gin.HandlerFunc {
-		return respond(s.forward(s.toFirstSource, repeats, timed(func(ctx context.Context, c *gin.Context) (response, error) {
-			worker, runsJobs := s.worker.(jobWorker)
+		return respond(h.peers.forward(h.toFirstSource, repeats, timed(func(ctx context.Context, c *gin.Context) (response, error) {
+			worker, runsJobs := h.worker.(jobWorker)
 			if !runsJobs {
 				return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
 			}
@@ -40,12 +40,12 @@ func (s *Server) routeJobs(root *gin.RouterGroup) {
 }
 
 // toFirstSource finds the worker that runs the task of a pipeline's source, or that of its first server.
-func (s *Server) toFirstSource(ctx context.Context, c *gin.Context) (workerURL string, err error) {
+func (h pipelineHandlers) toFirstSource(ctx context.Context, c *gin.Context) (workerURL string, err error) {
 	var file api.Pipeline
-	if worker, hasPipelines := s.worker.(pipelineWorker); hasPipelines {
+	if worker, hasPipelines := h.worker.(pipelineWorker); hasPipelines {
 		file, _ = worker.Pipeline(ctx, pathParam(c, "name")) // the handler says what is wrong
 	}
-	return s.ownerOfServer(ctx, pathParam(c, "name"), pipelinefile.Servers(file)[0])
+	return h.ownerOfServer(ctx, pathParam(c, "name"), pipelinefile.Servers(file)[0])
 }
 
 func startJob[Request any](start func(jobWorker, context.Context, string, Request) (api.PipelineJob, error)) jobHandler {

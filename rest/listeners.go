@@ -175,7 +175,7 @@ func (l admittingListener) Accept() (net.Conn, error) {
 			continue
 		}
 		c.origin = l.server.access.OriginOf(conn, "rest", l.Addr().String())
-		if l.server.needsLogin() || l.server.access.RefusalOf(c.origin) != nil {
+		if l.server.auth.needsLogin() || l.server.access.RefusalOf(c.origin) != nil {
 			c.ticket.BeginLogin(nil)
 		}
 
@@ -194,7 +194,7 @@ func (s *Server) admitting(e *endpoint) net.Listener {
 	return admittingListener{
 		Listener: e.listener,
 		server:   s,
-		gate:     admission.NewGate(s.cfg.Limits, s.countRefusal),
+		gate:     admission.NewGate(s.cfg.Limits, s.refusals.count),
 		tls:      e.tls,
 	}
 }
@@ -206,7 +206,7 @@ func (s *Server) noteState(e *endpoint, conn net.Conn, state http.ConnState) {
 		return
 	}
 	if wasUnread := c.hasUnreadRequest.Swap(state == http.StateActive); wasUnread && state == http.StateClosed {
-		s.countRefusal(badHeaders)
+		s.refusals.count(badHeaders)
 	}
 
 	encrypted, isTLS := conn.(*tls.Conn)
@@ -215,9 +215,9 @@ func (s *Server) noteState(e *endpoint, conn net.Conn, state http.ConnState) {
 	}
 	err := encrypted.HandshakeContext(s.running) // it returns the outcome of the handshake that was made
 	if err != nil && !errors.Is(err, io.EOF) {   // checks of load balancers only connect
-		s.countRefusal(badHandshake)
-		if e.tls.AsksForCertificates() && s.needsLogin() {
-			s.logins.Refuse(e.originOf(conn), "mTLS", err.Error())
+		s.refusals.count(badHandshake)
+		if e.tls.AsksForCertificates() && s.auth.needsLogin() {
+			s.auth.logins.Refuse(e.originOf(conn), "mTLS", err.Error())
 		}
 	}
 }

@@ -17,8 +17,8 @@ type loadingWorker interface {
 }
 
 // serveLoads is not forwarded, since the worker that calls knows where the source runs.
-func (s *Server) serveLoads(ctx context.Context, c *gin.Context) (response, error) {
-	worker, loads := s.worker.(loadingWorker)
+func (h pipelineHandlers) serveLoads(ctx context.Context, c *gin.Context) (response, error) {
+	worker, loads := h.worker.(loadingWorker)
 	if !loads {
 		return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
 	}

@@ -11,21 +11,36 @@ import (
 	"github.com/penstockio/penstock/rest/logging"
 )
 
+// loggerHandlers serve the levels of loggers.
+type loggerHandlers struct {
+	worker Worker
+	levels *logging.Levels
+	log    *slog.Logger
+}
+
+// route adds the calls for administrators. They are answered even before the worker is ready, except for changes
+// on all workers of the group.
+func (h loggerHandlers) route(engine *gin.Engine) {
+	engine.GET("/admin/loggers", respond(h.listLoggers))
+	engine.GET("/admin/loggers/:logger", respond(h.getLogger))
+	engine.PUT("/admin/loggers/:logger", respond(h.putLogger))
+}
+
 // listLoggers answers with the loggers that have a level of their own.
-func (s *Server) listLoggers(*gin.Context) (response, error) {
+func (h loggerHandlers) listLoggers(*gin.Context) (response, error) {
 	levels := map[string]api.LoggerLevel{}
-	for name, level := range s.levels.Explicit() {
+	for name, level := range h.levels.Explicit() {
 		levels[name] = describeLevel(level)
 	}
 	return success(levels), nil
 }
 
-func (s *Server) getLogger(c *gin.Context) (response, error) {
+func (h loggerHandlers) getLogger(c *gin.Context) (response, error) {
 	name := pathParam(c, "logger")
-	if !s.levels.Exists(name) {
+	if !h.levels.Exists(name) {
 		return response{}, api.Errorf(http.StatusNotFound, "Logger %s not found.", name)
 	}
-	return success(describeLevel(s.levels.Get(name))), nil
+	return success(describeLevel(h.levels.Get(name))), nil
 }
 
 func describeLevel(level logging.Level) api.LoggerLevel {
@@ -39,7 +54,7 @@ func describeLevel(level logging.Level) api.LoggerLevel {
 // putLogger changes the level of a logger and its descendants: on all workers with ?scope=cluster, and on
 // this one with any other scope, as in Kafka Connect. With scope=cluster the request is only written to the config
 // topic, and workers that have no such logger ignore it.
-func (s *Server) putLogger(c *gin.Context) (response, error) {
+func (h loggerHandlers) putLogger(c *gin.Context) (response, error) {
 	var body api.Config
 	if err := decodeBody(c, &body); err != nil {
 		return response{}, err
@@ -51,7 +66,7 @@ func (s *Server) putLogger(c *gin.Context) (response, error) {
 
 	isForAll := strings.EqualFold(c.Query("scope"), "cluster")
 	if isForAll {
-		if err := s.checkReady(c); err != nil {
+		if err := checkReady(c, h.worker); err != nil {
 			return response{}, err
 		}
 	}
@@ -65,17 +80,17 @@ func (s *Server) putLogger(c *gin.Context) (response, error) {
 	if isForAll {
 		ctx, cancel := requestContext(c)
 		defer cancel()
-		return response{status: http.StatusNoContent}, s.worker.RequestLogLevel(ctx, logger, levelName)
+		return response{status: http.StatusNoContent}, h.worker.RequestLogLevel(ctx, logger, levelName)
 	}
-	return s.setLevel(logger, level)
+	return h.setLevel(logger, level)
 }
 
-func (s *Server) setLevel(logger string, level slog.Level) (response, error) {
-	s.log.Info("the level of a logger and its descendants changes", "name", logger, "level", logging.LevelName(level))
-	if !s.levels.IsUsed(logger) && logging.Counterpart(logger, level) == "" {
-		s.log.Warn("nothing logs under this name, so its level has no effect; for a connector, use connector.NAME", "name", logger)
+func (h loggerHandlers) setLevel(logger string, level slog.Level) (response, error) {
+	h.log.Info("the level of a logger and its descendants changes", "name", logger, "level", logging.LevelName(level))
+	if !h.levels.IsUsed(logger) && logging.Counterpart(logger, level) == "" {
+		h.log.Warn("nothing logs under this name, so its level has no effect; for a connector, use connector.NAME", "name", logger)
 	}
-	changed, err := s.levels.Set(logger, level)
+	changed, err := h.levels.Set(logger, level)
 	if err != nil {
 		return response{}, api.Errorf(http.StatusBadRequest, "Logger %s: %v", logger, err)
 	}

@@ -64,22 +64,29 @@ var (
 	errSessionEnded = api.Errorf(http.StatusForbidden, "The login is no longer valid. The operation may still take effect.")
 )
 
+// authenticator knows whether callers must log in, and how they can.
+type authenticator struct {
+	security Security
+	access   *access.Store
+	logins   *login.Authenticator
+}
+
 // knowsAccess reports whether the users and rules have been read.
-func (s *Server) knowsAccess() bool {
-	return s.cfg.Security.KnowsAccess == nil || s.cfg.Security.KnowsAccess()
+func (a *authenticator) knowsAccess() bool {
+	return a.security.KnowsAccess == nil || a.security.KnowsAccess()
 }
 
 // needsLogin reports whether the server looks at credentials. Otherwise everybody may do everything.
-func (s *Server) needsLogin() bool {
-	isAskedFor := slices.ContainsFunc(s.cfg.Security.Methods, func(m LoginMethod) bool { return m != NoLogin })
-	return isAskedFor || !s.access.IsOpen()
+func (a *authenticator) needsLogin() bool {
+	isAskedFor := slices.ContainsFunc(a.security.Methods, func(m LoginMethod) bool { return m != NoLogin })
+	return isAskedFor || !a.access.IsOpen()
 }
 
-func (s *Server) accepts(method LoginMethod) bool {
-	if len(s.cfg.Security.Methods) == 0 {
-		return method != NoLogin && (method != BearerLogin || s.logins.AcceptsTokens())
+func (a *authenticator) accepts(method LoginMethod) bool {
+	if len(a.security.Methods) == 0 {
+		return method != NoLogin && (method != BearerLogin || a.logins.AcceptsTokens())
 	}
-	return slices.Contains(s.cfg.Security.Methods, method)
+	return slices.Contains(a.security.Methods, method)
 }
 
 // checkLocalUser returns an error if the server has no users, and does not serve the user of the machine who makes the call.
@@ -93,7 +100,7 @@ func (g *guardedCall) checkLocalUser() error {
 		return nil
 	}
 
-	session, err := s.logins.WithoutUsers(g.session.Origin, login.ByPassword(password))
+	session, err := s.auth.logins.WithoutUsers(g.session.Origin, login.ByPassword(password))
 	if err == nil {
 		g.session = session
 	}
@@ -101,7 +108,7 @@ func (g *guardedCall) checkLocalUser() error {
 		return nil
 	}
 
-	s.countRefusal(badLogin)
+	s.refusals.count(badLogin)
 	g.c.Header("Connection", "close") // so that its body is not waited for
 	if refusal.Token == "" {
 		return api.Errorf(http.StatusForbidden, "%v", err)
@@ -117,7 +124,7 @@ func (g *guardedCall) logIn() error {
 		g.session, g.isLoggedIn = s.access.LocalSession(user), true
 		return nil
 	}
-	if !s.needsLogin() {
+	if !s.auth.needsLogin() {
 		g.isLoggedIn = true
 		return nil
 	}
@@ -127,16 +134,16 @@ func (g *guardedCall) logIn() error {
 
 	switch session, err := g.checkCredentials(); {
 	case errors.Is(err, login.ErrTooManyFailures):
-		s.countRefusal(tooManyFailures)
+		s.refusals.count(tooManyFailures)
 		g.c.Header("Retry-After", "60")
 		return api.Errorf(http.StatusTooManyRequests, "%v", err)
 	case err != nil:
-		s.countRefusal(badLogin)
+		s.refusals.count(badLogin)
 		return api.Errorf(http.StatusUnauthorized, "The login has failed: %v", err)
 	case session != nil:
 		g.session, g.isLoggedIn = session, true
 	default:
-		g.isLoggedIn = s.accepts(NoLogin)
+		g.isLoggedIn = s.auth.accepts(NoLogin)
 	}
 	return nil
 }
@@ -157,20 +164,20 @@ func (g *guardedCall) checkCredentials() (*access.Session, error) {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	switch {
 	case certificateErr != nil:
-		s.logins.Refuse(from, "mTLS", certificateErr.Error())
+		s.auth.logins.Refuse(from, "mTLS", certificateErr.Error())
 		return nil, login.ErrFailed
-	case isBasic && s.accepts(BasicLogin):
-		return s.logins.Password(r.Context(), from, "basic", user, password)
-	case strings.EqualFold(scheme, "bearer") && s.accepts(BearerLogin):
-		return s.logins.Token(r.Context(), from, "bearer", strings.TrimSpace(token))
+	case isBasic && s.auth.accepts(BasicLogin):
+		return s.auth.logins.Password(r.Context(), from, "basic", user, password)
+	case strings.EqualFold(scheme, "bearer") && s.auth.accepts(BearerLogin):
+		return s.auth.logins.Token(r.Context(), from, "bearer", strings.TrimSpace(token))
 	case scheme != "":
 		err := errors.New("the header Authorization is malformed, or of a kind that this server does not accept")
-		s.logins.Refuse(from, "", err.Error())
+		s.auth.logins.Refuse(from, "", err.Error())
 		return nil, err
 	case earlierLogin != nil:
 		return s.access.NewSession(from, earlierLogin.Identity), nil
-	case hasCertificate && s.accepts(CertificateLogin):
-		return s.logins.Certificate(from, r.TLS.PeerCertificates[0])
+	case hasCertificate && s.auth.accepts(CertificateLogin):
+		return s.auth.logins.Certificate(from, r.TLS.PeerCertificates[0])
 	}
 	return nil, nil
 }
@@ -181,14 +188,14 @@ var forwardedPaths = []string{
 	"/pipelines", "/buses/",
 }
 
-// trustWorker logs in the caller for whom another worker makes a call. None of its errors has the status 401; see Server.callPeer.
+// trustWorker logs in the caller for whom another worker makes a call. None of its errors has the status 401; see peerGroup.callPeer.
 func (g *guardedCall) trustWorker() error {
 	s, r := g.server, g.c.Request
 	isForwarded := func(prefix string) bool { return strings.HasPrefix(g.c.FullPath(), prefix) }
 	if !slices.ContainsFunc(forwardedPaths, isForwarded) {
 		return g.refuseWorker(errs.Errorf(errs.Forbidden, "Workers do not forward this request"))
 	}
-	if err := s.checkReady(g.c); err != nil {
+	if err := checkReady(g.c, s.worker); err != nil {
 		return err
 	}
 
@@ -204,7 +211,7 @@ func (g *guardedCall) trustWorker() error {
 		g.session = s.access.LocalSession(claim.User)
 	}
 
-	if claim.User == access.Anonymous && !s.accepts(NoLogin) {
+	if claim.User == access.Anonymous && !s.auth.accepts(NoLogin) {
 		return g.refuseWorker(errs.Errorf(errs.Forbidden, "This request needs a login, but the worker that forwarded it asked for none"))
 	}
 	if err := g.session.Ended(); err != nil {
@@ -215,25 +222,25 @@ func (g *guardedCall) trustWorker() error {
 }
 
 func (g *guardedCall) refuseWorker(err error) error {
-	g.server.countRefusal(badForwarding)
-	g.server.logins.Refuse(g.endpoint.originOf(connOf(g.c.Request)), "worker", err.Error())
+	g.server.refusals.count(badForwarding)
+	g.server.auth.logins.Refuse(g.endpoint.originOf(connOf(g.c.Request)), "worker", err.Error())
 	return err
 }
 
 const basicChallenge = `Basic realm="penstock", charset="UTF-8"`
 
 // challenge tells a client how it can log in.
-func (s *Server) challenge(header http.Header) {
-	if s.accepts(BasicLogin) {
+func (a *authenticator) challenge(header http.Header) {
+	if a.accepts(BasicLogin) {
 		header.Set("WWW-Authenticate", basicChallenge)
 	}
-	if s.accepts(BearerLogin) {
+	if a.accepts(BearerLogin) {
 		header.Add("WWW-Authenticate", `Bearer realm="penstock"`)
 	}
 }
 
 // whileValid returns a context with a session, which ends when the session does. The caller has to call stop.
-func (s *Server) whileValid(ctx context.Context, session *access.Session) (_ context.Context, stop func()) {
+func (a *authenticator) whileValid(ctx context.Context, session *access.Session) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(access.NewContext(ctx, session))
 	var expiry <-chan time.Time
 	if !session.Until.IsZero() {
@@ -243,7 +250,7 @@ func (s *Server) whileValid(ctx context.Context, session *access.Session) (_ con
 
 	go func() {
 		defer cancel(errSessionEnded)
-		for changed := s.access.Changed(); session.Ended() == nil; changed = s.access.Changed() {
+		for changed := a.access.Changed(); session.Ended() == nil; changed = a.access.Changed() {
 			select {
 			case <-changed:
 			case <-expiry:

@@ -49,8 +49,19 @@ type workerLogs struct {
 	err    error
 }
 
+// logHandlers serve the recent lines that connectors have logged.
+type logHandlers struct {
+	worker Worker
+	peers  *peerGroup
+	logs   *logging.Ring
+}
+
+func (h logHandlers) route(engine *gin.Engine) {
+	engine.GET("/api/v1/logs", requireReady(h.worker), refusePipeline, respond(h.getLogs))
+}
+
 // getLogs answers with the lines that this worker and those that run a connector have logged about it.
-func (s *Server) getLogs(c *gin.Context) (response, error) {
+func (h logHandlers) getLogs(c *gin.Context) (response, error) {
 	query, err := parseLogQuery(c)
 	if err != nil {
 		return response{}, err
@@ -60,12 +71,12 @@ func (s *Server) getLogs(c *gin.Context) (response, error) {
 		return response{}, err
 	}
 
-	workers := []string{s.cfg.WorkerID}
+	workers := []string{h.peers.ownID}
 	if !query.IsLocal {
-		if _, err := s.worker.Info(query.Connector); err != nil {
+		if _, err := h.worker.Info(query.Connector); err != nil {
 			return response{}, err
 		}
-		workers = s.workersWithLogs(query.Connector)
+		workers = h.workersWithLogs(query.Connector)
 	}
 
 	answers := make([]workerLogs, len(workers))
@@ -77,7 +88,7 @@ func (s *Server) getLogs(c *gin.Context) (response, error) {
 			query.Since = cursor[worker]
 		}
 		calls.Go(func() error {
-			logs, err := s.readLogsOf(c.Request.Context(), worker, query)
+			logs, err := h.readLogsOf(c.Request.Context(), worker, query)
 			answers[i] = workerLogs{worker, logs, err}
 			return nil
 		})
@@ -125,15 +136,15 @@ func parseLogQuery(c *gin.Context) (query api.LogQuery, err error) {
 }
 
 // workersWithLogs returns the ids of this worker and of those in the states of a connector.
-func (s *Server) workersWithLogs(connector string) []string {
-	workers := []string{s.cfg.WorkerID}
+func (h logHandlers) workersWithLogs(connector string) []string {
+	workers := []string{h.peers.ownID}
 	add := func(worker string) {
 		if worker != "" && !slices.Contains(workers, worker) {
 			workers = append(workers, worker)
 		}
 	}
 
-	status, _ := s.worker.Status(connector) // a new connector has none
+	status, _ := h.worker.Status(connector) // a new connector has none
 	add(status.Connector.WorkerID)
 	for _, task := range status.Tasks {
 		add(task.WorkerID)
@@ -141,15 +152,15 @@ func (s *Server) workersWithLogs(connector string) []string {
 	return workers
 }
 
-func (s *Server) readLogsOf(ctx context.Context, worker string, query api.LogQuery) (api.Logs, error) {
-	if worker == s.cfg.WorkerID {
-		return s.cfg.Logs.Read(query), nil
+func (h logHandlers) readLogsOf(ctx context.Context, worker string, query api.LogQuery) (api.Logs, error) {
+	if worker == h.peers.ownID {
+		return h.logs.Read(query), nil
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, peerLogsTimeout)
 	defer cancel()
 	query.IsLocal = true
-	return s.clientOf(worker).Logs(ctx, query)
+	return h.peers.clientOf(worker).Logs(ctx, query)
 }
 
 // mergeLogs returns the last lines of all answers, and moves the cursor behind them.

@@ -20,7 +20,7 @@ func (f *forwardedCall) putsNewConnector() bool {
 	if f.c.Request.Method != http.MethodPut || f.c.FullPath() != "/connectors/:name/config" {
 		return false
 	}
-	_, err := f.server.connectorsOf(f.c).Info(f.c.Request.Context(), pathParam(f.c, "name"))
+	_, err := f.peers.services.connectorsOf(f.c).Info(f.c.Request.Context(), pathParam(f.c, "name"))
 	return errs.KindOf(err) == errs.NotFound
 }
 
@@ -54,12 +54,12 @@ func (f *forwardedCall) recoverLostAnswer(ctx context.Context, err *api.Error) (
 // call asked for.
 func (f *forwardedCall) findCreated(ctx context.Context) (info api.ConnectorInfo, ok bool) {
 	request, err := f.createRequest()
-	if err != nil || request.Config == nil || f.server.worker.CatchUp(ctx) != nil {
+	if err != nil || request.Config == nil || f.peers.worker.CatchUp(ctx) != nil {
 		return api.ConnectorInfo{}, false
 	}
 
 	name, config := request.Stored()
-	service := f.server.connectorsOf(f.c)
+	service := f.peers.services.connectorsOf(f.c)
 	info, err = service.Info(ctx, name)
 	return info, err == nil && service.HasConfig(name, config)
 }
@@ -72,5 +72,5 @@ func (f *forwardedCall) createRequest() (request api.CreateRequest, err error) {
 	if err := json.Unmarshal(f.body, &request.Config); err != nil {
 		return request, err
 	}
-	return f.server.flatCreateRequest(f.c, request.Config)
+	return f.peers.services.flatCreateRequest(f.c, request.Config)
 }

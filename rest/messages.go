@@ -14,20 +14,26 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-// routeMessages adds the calls that find messages on the broker of this node, and decide on parked ones.
-func (s *Server) routeMessages(engine *gin.Engine) {
-	engine.GET("/api/v1/parked", s.requireMessages, respond(s.listParked))
+// messageHandlers serve the messages of RocketMQ clients.
+type messageHandlers struct {
+	worker   Worker
+	messages messages.Finder
+}
 
-	group := engine.Group("/api/v1/topics/:topic/messages", s.requireMessages, s.refuseInternalTopic)
-	group.GET("", respond(s.findMessages))
-	group.GET("/:location", respond(s.showMessage))
+// route adds the calls that find messages on the broker of this node, and decide on parked ones.
+func (h messageHandlers) route(engine *gin.Engine) {
+	engine.GET("/api/v1/parked", h.requireMessages, respond(h.listParked))
+
+	group := engine.Group("/api/v1/topics/:topic/messages", h.requireMessages, h.refuseInternalTopic)
+	group.GET("", respond(h.findMessages))
+	group.GET("/:location", respond(h.showMessage))
 	for _, d := range []messages.Decision{messages.Commit, messages.Rollback, messages.Recall} {
-		group.POST("/:location/"+string(d), respond(s.decideMessage(d)))
+		group.POST("/:location/"+string(d), respond(h.decideMessage(d)))
 	}
 }
 
-func (s *Server) requireMessages(c *gin.Context) {
-	if s.cfg.Messages == nil {
+func (h messageHandlers) requireMessages(c *gin.Context) {
+	if h.messages == nil {
 		abort(c, api.Errorf(http.StatusNotFound,
 			"Only the bundled broker finds messages, and this node has none: ask the server that runs it"))
 	}
@@ -35,57 +41,57 @@ func (s *Server) requireMessages(c *gin.Context) {
 
 // checkNotInternal refuses the topics that have the secrets of connectors. A node without a worker does not know them, but
 // serves messages only to the owner of its data directory.
-func (s *Server) checkNotInternal(topic string) error {
-	if s.worker == nil {
+func (h messageHandlers) checkNotInternal(topic string) error {
+	if h.worker == nil {
 		return nil
 	}
-	return s.worker.Browser().RefuseInternal(topic)
+	return h.worker.Browser().RefuseInternal(topic)
 }
 
-func (s *Server) refuseInternalTopic(c *gin.Context) {
-	if err := s.checkNotInternal(pathParam(c, "topic")); err != nil {
+func (h messageHandlers) refuseInternalTopic(c *gin.Context) {
+	if err := h.checkNotInternal(pathParam(c, "topic")); err != nil {
 		abort(c, toAPIError(err))
 	}
 }
 
-func (s *Server) findMessages(c *gin.Context) (response, error) {
+func (h messageHandlers) findMessages(c *gin.Context) (response, error) {
 	query, err := parseMessageQuery(c, "id", "key", "from", "to", "partition")
 	if err != nil {
 		return response{}, err
 	}
 
 	topic := pathParam(c, "topic")
-	page, err := s.cfg.Messages.Find(c.Request.Context(), topic, query)
+	page, err := h.messages.Find(c.Request.Context(), topic, query)
 	if err == nil {
 		auditReading(c, topic)
 	}
 	return success(page), explainMessageError(err)
 }
 
-func (s *Server) showMessage(c *gin.Context) (response, error) {
+func (h messageHandlers) showMessage(c *gin.Context) (response, error) {
 	if err := checkQuery(c); err != nil {
 		return response{}, err
 	}
 
 	topic := pathParam(c, "topic")
 	isVisible := func(group string) bool { return sessionOf(c).IsAllowed(access.Describe, access.Group, group) }
-	details, err := s.cfg.Messages.Show(c.Request.Context(), topic, pathParam(c, "location"), isVisible)
+	details, err := h.messages.Show(c.Request.Context(), topic, pathParam(c, "location"), isVisible)
 	if err == nil {
 		auditReading(c, topic)
 	}
 	return success(details), explainMessageError(err)
 }
 
-func (s *Server) listParked(c *gin.Context) (response, error) {
+func (h messageHandlers) listParked(c *gin.Context) (response, error) {
 	query, err := parseMessageQuery(c, "topic", "state")
 	if err != nil {
 		return response{}, err
 	}
 
 	wanted := c.Query("topic")
-	page, err := s.cfg.Messages.Parked(c.Request.Context(), query, func(topic string) bool {
+	page, err := h.messages.Parked(c.Request.Context(), query, func(topic string) bool {
 		isWanted := wanted == "" || wanted == topic
-		return isWanted && sessionOf(c).IsAllowed(access.Read, access.Topic, topic) && s.checkNotInternal(topic) == nil
+		return isWanted && sessionOf(c).IsAllowed(access.Read, access.Topic, topic) && h.checkNotInternal(topic) == nil
 	})
 
 	isAudited := map[string]bool{}
@@ -98,12 +104,12 @@ func (s *Server) listParked(c *gin.Context) (response, error) {
 	return success(page), explainMessageError(err)
 }
 
-func (s *Server) decideMessage(d messages.Decision) handler {
+func (h messageHandlers) decideMessage(d messages.Decision) handler {
 	return func(c *gin.Context) (response, error) {
 		if err := checkQuery(c); err != nil {
 			return response{}, err
 		}
-		err := s.cfg.Messages.Decide(c.Request.Context(), pathParam(c, "topic"), pathParam(c, "location"), d, sessionOf(c).User)
+		err := h.messages.Decide(c.Request.Context(), pathParam(c, "topic"), pathParam(c, "location"), d, sessionOf(c).User)
 		return response{status: http.StatusNoContent}, explainMessageError(err)
 	}
 }

@@ -28,13 +28,20 @@ type metricsPage struct {
 	making  sync.Mutex
 }
 
-func (s *Server) routeMetrics(engine *gin.Engine) {
-	options := promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
-	page := &metricsPage{handler: promhttp.HandlerFor(s.cfg.Metrics, options)}
+// metricsHandlers serve the metrics.
+type metricsHandlers struct {
+	worker  Worker
+	log     *slog.Logger
+	metrics prometheus.Gatherer
+}
+
+func (h metricsHandlers) route(engine *gin.Engine) {
+	options := promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(h.log.Handler(), slog.LevelWarn)}
+	page := &metricsPage{handler: promhttp.HandlerFor(h.metrics, options)}
 	engine.GET("/metrics", page.serve)
 
-	if s.worker != nil {
-		translated := jmxnames.NewWithBeans(s.cfg.Metrics, s.beanOf)
+	if h.worker != nil {
+		translated := jmxnames.NewWithBeans(h.metrics, h.beanOf)
 		page := &metricsPage{handler: promhttp.HandlerFor(translated, options)}
 		engine.GET("/metrics/kafka-connect", page.serve)
 	}
@@ -46,9 +53,9 @@ type capableWorker interface {
 }
 
 // beanOf returns the name of a connector among Debezium's beans.
-func (s *Server) beanOf(connector string) jmxnames.Bean {
-	info, _ := s.worker.Info(connector) // it may just have been deleted
-	if worker, isCapable := s.worker.(capableWorker); isCapable {
+func (h metricsHandlers) beanOf(connector string) jmxnames.Bean {
+	info, _ := h.worker.Info(connector) // it may just have been deleted
+	if worker, isCapable := h.worker.(capableWorker); isCapable {
 		return jmxnames.BeanOf(worker.Capabilities(info.Config), info.Config)
 	}
 	return jmxnames.BeanOf(plugins.CapabilitiesOf(nil), info.Config)

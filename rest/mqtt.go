@@ -16,24 +16,29 @@ import (
 
 const maxMQTTSessionsOfPage = 1000
 
-// routeMQTT adds the calls for the sessions of MQTT clients. A session is named in the query, since browsers and proxies
-// would rewrite a path with a client id such as "..".
-func (s *Server) routeMQTT(engine *gin.Engine) {
-	group := engine.Group("/api/v1/mqtt", s.requireMQTT)
-	group.GET("/sessions", respond(s.listMQTTSessions))
-	group.GET("/session", respond(s.onMQTTSession(s.showMQTTSession)))
-	group.DELETE("/session", respond(s.onMQTTSession(s.deleteMQTTSession)))
-	group.POST("/session/disconnect", respond(s.onMQTTSession(s.disconnectMQTTSession)))
+// mqttHandlers serve the sessions of MQTT clients.
+type mqttHandlers struct {
+	sessions mqttsessions.Admin
 }
 
-func (s *Server) requireMQTT(c *gin.Context) {
-	if s.cfg.MQTT == nil {
+// route adds the calls for the sessions of MQTT clients. A session is named in the query, since browsers and proxies
+// would rewrite a path with a client id such as "..".
+func (h mqttHandlers) route(engine *gin.Engine) {
+	group := engine.Group("/api/v1/mqtt", h.requireMQTT)
+	group.GET("/sessions", respond(h.listMQTTSessions))
+	group.GET("/session", respond(h.onMQTTSession(h.showMQTTSession)))
+	group.DELETE("/session", respond(h.onMQTTSession(h.deleteMQTTSession)))
+	group.POST("/session/disconnect", respond(h.onMQTTSession(h.disconnectMQTTSession)))
+}
+
+func (h mqttHandlers) requireMQTT(c *gin.Context) {
+	if h.sessions == nil {
 		abort(c, api.Errorf(http.StatusNotFound,
 			"This node does not serve MQTT: ask the server that runs the bundled broker, and start that with --mqtt-listen"))
 	}
 }
 
-func (s *Server) listMQTTSessions(c *gin.Context) (response, error) {
+func (h mqttHandlers) listMQTTSessions(c *gin.Context) (response, error) {
 	if err := checkQuery(c, "prefix", "limit", "cursor"); err != nil {
 		return response{}, err
 	}
@@ -50,7 +55,7 @@ func (s *Server) listMQTTSessions(c *gin.Context) (response, error) {
 	var from mqttsessions.Key
 	from.ClientID, from.User, _ = strings.Cut(string(cursor), "\x00")
 
-	found, err := s.cfg.MQTT.Sessions(c.Query("prefix"), from, limit+1)
+	found, err := h.sessions.Sessions(c.Query("prefix"), from, limit+1)
 	page := mqttsessions.Page{Items: append([]mqttsessions.Session{}, found[:min(limit, len(found))]...)}
 	if len(found) > limit {
 		page.Next = base64.RawURLEncoding.EncodeToString([]byte(found[limit].ClientID + "\x00" + found[limit].User))
@@ -59,7 +64,7 @@ func (s *Server) listMQTTSessions(c *gin.Context) (response, error) {
 }
 
 // onMQTTSession returns a handler that calls another with the session that the query names.
-func (s *Server) onMQTTSession(handle func(context.Context, mqttsessions.Key) (response, error)) handler {
+func (h mqttHandlers) onMQTTSession(handle func(context.Context, mqttsessions.Key) (response, error)) handler {
 	return timed(func(ctx context.Context, c *gin.Context) (r response, err error) {
 		if err := checkQuery(c, "client_id", "user"); err != nil {
 			return r, err
@@ -70,7 +75,7 @@ func (s *Server) onMQTTSession(handle func(context.Context, mqttsessions.Key) (r
 		}
 
 		if key.User == "" {
-			key.User, err = s.userOfMQTTClient(key.ClientID)
+			key.User, err = h.userOfMQTTClient(key.ClientID)
 		}
 		if err == nil {
 			r, err = handle(ctx, key)
@@ -87,8 +92,8 @@ func (s *Server) onMQTTSession(handle func(context.Context, mqttsessions.Key) (r
 }
 
 // userOfMQTTClient returns the one user that has a session with a client id.
-func (s *Server) userOfMQTTClient(clientID string) (string, error) {
-	switch found, err := s.cfg.MQTT.Sessions(clientID, mqttsessions.Key{}, 2); {
+func (h mqttHandlers) userOfMQTTClient(clientID string) (string, error) {
+	switch found, err := h.sessions.Sessions(clientID, mqttsessions.Key{}, 2); {
 	case err != nil:
 		return "", err
 	case len(found) == 0 || found[0].ClientID != clientID:
@@ -101,15 +106,15 @@ func (s *Server) userOfMQTTClient(clientID string) (string, error) {
 	}
 }
 
-func (s *Server) showMQTTSession(ctx context.Context, k mqttsessions.Key) (response, error) {
-	session, err := s.cfg.MQTT.Session(ctx, k)
+func (h mqttHandlers) showMQTTSession(ctx context.Context, k mqttsessions.Key) (response, error) {
+	session, err := h.sessions.Session(ctx, k)
 	return success(session), err
 }
 
-func (s *Server) deleteMQTTSession(ctx context.Context, k mqttsessions.Key) (response, error) {
-	return response{status: http.StatusNoContent}, s.cfg.MQTT.Delete(ctx, k)
+func (h mqttHandlers) deleteMQTTSession(ctx context.Context, k mqttsessions.Key) (response, error) {
+	return response{status: http.StatusNoContent}, h.sessions.Delete(ctx, k)
 }
 
-func (s *Server) disconnectMQTTSession(ctx context.Context, k mqttsessions.Key) (response, error) {
-	return response{status: http.StatusNoContent}, s.cfg.MQTT.Disconnect(ctx, k)
+func (h mqttHandlers) disconnectMQTTSession(ctx context.Context, k mqttsessions.Key) (response, error) {
+	return response{status: http.StatusNoContent}, h.sessions.Disconnect(ctx, k)
 }

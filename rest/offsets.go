@@ -12,12 +12,30 @@ import (
 	"github.com/penstockio/penstock/runtime/offsets"
 )
 
-func (s *Server) getOffsets(ctx context.Context, c *gin.Context) (response, error) {
-	committed, err := s.connectorsOf(c).Offsets(ctx, pathParam(c, "name"))
+// offsetHandlers serve the offsets of connectors.
+type offsetHandlers struct {
+	worker   Worker
+	services connectorServices
+	peers    *peerGroup
+}
+
+func (h offsetHandlers) route(engine *gin.Engine) {
+	root := engine.Group("", requireReady(h.worker))
+	root.GET("/connectors/:name/offsets", respond(timed(h.getOffsets)))
+
+	// Kafka Connect would ignore dry_run. So the calls that have it are also served under a path that only we have.
+	for _, path := range []string{"/connectors/:name/offsets", "/api/v1/connectors/:name/offsets"} {
+		root.PATCH(path, refusePipeline, h.peers.atLeader(repeatable, h.alterOffsets))
+		root.DELETE(path, refusePipeline, h.peers.atLeader(repeatable, h.resetOffsets))
+	}
+}
+
+func (h offsetHandlers) getOffsets(ctx context.Context, c *gin.Context) (response, error) {
+	committed, err := h.services.connectorsOf(c).Offsets(ctx, pathParam(c, "name"))
 	return success(committed), err
 }
 
-func (s *Server) alterOffsets(c *gin.Context) (response, error) {
+func (h offsetHandlers) alterOffsets(c *gin.Context) (response, error) {
 	var body api.OffsetsRequest
 	if err := decodeBody(c, &body); err != nil {
 		return response{}, err
@@ -26,14 +44,14 @@ func (s *Server) alterOffsets(c *gin.Context) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	return s.editOffsets(c, request)
+	return h.editOffsets(c, request)
 }
 
-func (s *Server) resetOffsets(c *gin.Context) (response, error) {
-	return s.editOffsets(c, offsets.Request{To: offsets.Deleted})
+func (h offsetHandlers) resetOffsets(c *gin.Context) (response, error) {
+	return h.editOffsets(c, offsets.Request{To: offsets.Deleted})
 }
 
-func (s *Server) editOffsets(c *gin.Context, request offsets.Request) (_ response, err error) {
+func (h offsetHandlers) editOffsets(c *gin.Context, request offsets.Request) (_ response, err error) {
 	if err := checkQuery(c, "dry_run", "stop"); err != nil {
 		return response{}, err
 	}
@@ -47,7 +65,7 @@ func (s *Server) editOffsets(c *gin.Context, request offsets.Request) (_ respons
 
 	ctx, cancel := requestContext(c)
 	defer cancel()
-	result, err := s.worker.EditOffsets(ctx, pathParam(c, "name"), request, options)
+	result, err := h.worker.EditOffsets(ctx, pathParam(c, "name"), request, options)
 	return success(result), err
 }
 

@@ -12,7 +12,7 @@ import (
 func TestOpenAPIDocumentHasExactlyTheRoutes(t *testing.T) {
 	s := New(newConfig(t), &fakeWorker{})
 	engine := s.newEngine()
-	for _, add := range append(s.workerRoutes(), s.routeAdmin) {
+	for _, add := range append(s.workerRoutes(), s.loggerHandlers().route) {
 		add(engine)
 	}
 	routes := map[string]bool{}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/gin-gonic/gin"
 
@@ -26,16 +27,24 @@ const (
 	maxNeighbors    = 20
 )
 
-// routeOverview adds the calls that tell how connectors and workers are doing. Any worker answers them.
-func (s *Server) routeOverview(engine *gin.Engine) {
-	group := engine.Group("/api/v1", s.requireReady)
-	group.GET("/overview", respond(s.getOverview))
-	group.GET("/connectors", respond(s.listSummaries))
-	group.GET("/connectors/:name", refusePipeline, respond(s.getDetails))
-	group.GET("/series", respond(s.getSeries))
-	group.GET("/node", respond(s.getNode))
-	group.GET("/workers", respond(timed(s.listWorkers)))
-	group.GET("/plugins", respond(timed(s.listPluginDetails)))
+// overviewHandlers serve the console's overviews of connectors and workers.
+type overviewHandlers struct {
+	worker  Worker
+	views   *groupViews
+	peers   *peerGroup
+	started time.Time
+}
+
+// route adds the calls that tell how connectors and workers are doing. Any worker answers them.
+func (h overviewHandlers) route(engine *gin.Engine) {
+	group := engine.Group("/api/v1", requireReady(h.worker))
+	group.GET("/overview", respond(h.getOverview))
+	group.GET("/connectors", respond(h.listSummaries))
+	group.GET("/connectors/:name", refusePipeline, respond(h.getDetails))
+	group.GET("/series", respond(h.getSeries))
+	group.GET("/node", respond(h.getNode))
+	group.GET("/workers", respond(timed(h.listWorkers)))
+	group.GET("/plugins", respond(timed(h.listPluginDetails)))
 }
 
 // parseSelection returns the part of a list that a call asks for. others are further parameters of the call.
@@ -87,7 +96,7 @@ type connectorList struct {
 	Verdicts map[api.Condition]int `json:"verdicts"`
 }
 
-func (s *Server) listSummaries(c *gin.Context) (response, error) {
+func (h overviewHandlers) listSummaries(c *gin.Context) (response, error) {
 	selection, err := parseSelection(c, "health", "verdict", "plugin", "worker", "owner", "sort")
 	if err != nil {
 		return response{}, err
@@ -105,7 +114,7 @@ func (s *Server) listSummaries(c *gin.Context) (response, error) {
 		return response{}, api.Errorf(http.StatusBadRequest, "verdict must be one of %v", api.Verdicts)
 	}
 
-	view, session, owner := s.currentView(), sessionOf(c), c.Query("owner")
+	view, session, owner := h.views.currentView(), sessionOf(c), c.Query("owner")
 	list := connectorList{Counts: map[api.Condition]int{}, Verdicts: map[api.Condition]int{}}
 	list.Items = slices.DeleteFunc(view.visibleTo(session), func(summary *api.ConnectorSummary) bool {
 		if owner != "" && shownOwner(session, summary) != owner {
@@ -125,8 +134,8 @@ func (s *Server) listSummaries(c *gin.Context) (response, error) {
 	return success(list), nil
 }
 
-func (s *Server) getOverview(c *gin.Context) (response, error) {
-	view := s.currentView()
+func (h overviewHandlers) getOverview(c *gin.Context) (response, error) {
+	view := h.views.currentView()
 	visible := view.visibleTo(sessionOf(c))
 	overview := api.Overview{
 		Connectors: map[api.Condition]int{},
@@ -154,7 +163,7 @@ func (s *Server) getOverview(c *gin.Context) (response, error) {
 
 	latestFirst := func(a, b *api.ConnectorSummary) int { return strings.Compare(b.Since, a.Since) }
 	for _, summary := range firstOf(visible, latestFirst, func(*api.ConnectorSummary) bool { return true }) {
-		overview.Events = append(overview.Events, s.worker.Events(summary.Name)...)
+		overview.Events = append(overview.Events, h.worker.Events(summary.Name)...)
 	}
 	slices.SortStableFunc(overview.Events, func(a, b api.Event) int { return b.At.Compare(a.At) })
 	overview.Events = overview.Events[:min(len(overview.Events), maxInOverview)]
@@ -175,14 +184,14 @@ func firstOf(
 	return first
 }
 
-func (s *Server) getDetails(c *gin.Context) (response, error) {
+func (h overviewHandlers) getDetails(c *gin.Context) (response, error) {
 	name, session := pathParam(c, "name"), sessionOf(c)
-	details, err := s.worker.Details(name)
+	details, err := h.worker.Details(name)
 	if err != nil {
 		return response{}, err
 	}
 
-	view := s.viewNotOlderThan(maxNumbersAge)
+	view := h.views.viewNotOlderThan(maxNumbersAge)
 	details.TaskTraffic, details.Warnings = append([]api.TaskTraffic{}, view.tasks[name]...), view.warnings
 	for _, task := range details.TaskTraffic {
 		details.Add(task.Traffic)
@@ -193,10 +202,10 @@ func (s *Server) getDetails(c *gin.Context) (response, error) {
 	details.Rights = rightsOn(session, access.Connector, name)
 	details.ShownOwner = shownOwner(session, &details.ConnectorSummary)
 
-	topics, _ := s.worker.ActiveTopics(name) // there are none if they are not tracked
+	topics, _ := h.worker.ActiveTopics(name) // there are none if they are not tracked
 	details.Topics, details.TotalTopics = append([]string{}, topics[:min(len(topics), maxShownTopics)]...), len(topics)
 	if len(topics) == 0 && details.Type == "sink" {
-		topics = s.subscribedTopics(name, view)
+		topics = h.subscribedTopics(name, view)
 	}
 	details.Neighbors = []api.ConnectorSummary{}
 	for _, other := range view.connectorsUsing(session, topics) {
@@ -209,8 +218,8 @@ func (s *Server) getDetails(c *gin.Context) (response, error) {
 
 // subscribedTopics returns the topics of other connectors that a sink's configuration selects. A sink has no active topics until
 // a record passes, which takes long if it goes on at the offsets of an earlier sink with its name.
-func (s *Server) subscribedTopics(name string, view *groupView) []string {
-	info, err := s.worker.Info(name)
+func (h overviewHandlers) subscribedTopics(name string, view *groupView) []string {
+	info, err := h.worker.Info(name)
 	if err != nil { // it has just been deleted
 		return nil
 	}
@@ -253,8 +262,8 @@ func rightsOn(session *access.Session, t access.ResourceType, name string) []str
 	return allowed
 }
 
-func (s *Server) listPluginDetails(ctx context.Context, c *gin.Context) (response, error) {
-	page := s.worker.PluginDetails(ctx)
+func (h overviewHandlers) listPluginDetails(ctx context.Context, c *gin.Context) (response, error) {
+	page := h.worker.PluginDetails(ctx)
 	if session := sessionOf(c); !session.IsAllowed(access.Describe, access.Cluster, access.ClusterName) {
 		page.Items = slices.DeleteFunc(page.Items, func(plugin api.PluginDetails) bool {
 			mayUse := func(name string) bool { return session.IsAllowed(access.Describe, access.Plugin, name) }

@@ -71,8 +71,14 @@ const forPipelineKey = "penstock.for.pipeline"
 
 func isForPipeline(c *gin.Context) bool { return c.GetBool(forPipelineKey) }
 
+// connectorServices has the services of both kinds of connectors.
+type connectorServices struct {
+	worker    Worker
+	pipelines pipelineconnector.Worker // nil unless the worker runs pipelines
+}
+
 // connectorsOf returns the service of the connector that a call is about.
-func (s *Server) connectorsOf(c *gin.Context) connectorService {
+func (s connectorServices) connectorsOf(c *gin.Context) connectorService {
 	if isForPipeline(c) {
 		return pipelineconnector.Adapter{Worker: s.pipelines}
 	}
@@ -101,7 +107,7 @@ func (g *guardedCall) resourceOf(connector string) string {
 func (g *guardedCall) notePipeline() {
 	s, c, route := g.server, g.c, g.c.FullPath()
 	isOfConnectors := strings.HasPrefix(route, "/connector") || strings.HasPrefix(route, "/api/v1/connectors/") || route == "/api/v1/logs"
-	if s.pipelines == nil || !isOfConnectors || g.right.isPublic || !s.worker.Ready() {
+	if s.services.pipelines == nil || !isOfConnectors || g.right.isPublic || !s.worker.Ready() {
 		return
 	}
 
@@ -126,7 +132,7 @@ func (g *guardedCall) notePipeline() {
 	if c.Param("class") != "" {
 		isOfClass = pathParam(c, "class") == pipelinefile.Class
 	}
-	if !isOfClass && !s.pipelines.IsConnectorPipeline(name) {
+	if !isOfClass && !s.services.pipelines.IsConnectorPipeline(name) {
 		return
 	}
 
@@ -145,7 +151,7 @@ func (g *guardedCall) notePipeline() {
 // catchUpIfUnknown reads the config topic if this worker knows no connector by a name. The leader may just have created it, and
 // the call would not go there.
 func (g *guardedCall) catchUpIfUnknown(name string) {
-	if _, err := g.server.worker.Info(name); err == nil || g.server.pipelines.IsConnectorPipeline(name) {
+	if _, err := g.server.worker.Info(name); err == nil || g.server.services.pipelines.IsConnectorPipeline(name) {
 		return
 	}
 
@@ -167,8 +173,8 @@ func flatten(settings map[string]json.RawMessage) (hasChanged bool) {
 }
 
 // atLeaderIf is like a handler that is forwarded to the leader, but only for some calls. This worker responds to the others.
-func (s *Server) atLeaderIf(needsLeader func(*gin.Context) bool, to route, handle handler) gin.HandlerFunc {
-	forwarded := s.forward(to, repeatable, handle)
+func (p *peerGroup) atLeaderIf(needsLeader func(*gin.Context) bool, to route, handle handler) gin.HandlerFunc {
+	forwarded := p.forward(to, repeatable, handle)
 	return respond(func(c *gin.Context) (response, error) {
 		if needsLeader(c) {
 			return forwarded(c)
@@ -179,19 +185,19 @@ func (s *Server) atLeaderIf(needsLeader func(*gin.Context) bool, to route, handl
 
 // toKnownLeader is the route of the statuses of pipelines, since only the leader knows all their problems. No read fails for the
 // lack of a leader, so this worker responds then.
-func (s *Server) toKnownLeader(ctx context.Context, _ *gin.Context) (workerURL string, _ error) {
+func (p *peerGroup) toKnownLeader(ctx context.Context, _ *gin.Context) (workerURL string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, peerViewTimeout)
 	defer cancel()
-	if leader, err := s.worker.Leader(ctx); err == nil {
+	if leader, err := p.worker.Leader(ctx); err == nil {
 		return leader, nil
 	}
 	return "", nil
 }
 
 // listsPipelineStatuses reports whether the list of connectors has the status of a pipeline.
-func (s *Server) listsPipelineStatuses(c *gin.Context) bool {
-	return s.pipelines != nil && slices.Contains(c.QueryArray("expand"), "status") && !isQueryTrue(c, "parts") &&
-		len(s.pipelines.ConnectorPipelines(c.Request.Context())) > 0
+func (h connectorHandlers) listsPipelineStatuses(c *gin.Context) bool {
+	return h.services.pipelines != nil && slices.Contains(c.QueryArray("expand"), "status") && !isQueryTrue(c, "parts") &&
+		len(h.services.pipelines.ConnectorPipelines(c.Request.Context())) > 0
 }
 
 // refusePipeline is the first step of the routes that make no sense for a connector that is a pipeline.

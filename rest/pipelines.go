@@ -39,11 +39,18 @@ type pipelineWorker interface {
 
 type pipelineHandler func(ctx context.Context, worker pipelineWorker, c *gin.Context) (response, error)
 
-// routePipelines adds the calls for pipelines. The leader answers all of them, since only it knows how their loads get on.
-func (s *Server) routePipelines(engine *gin.Engine) {
+// pipelineHandlers serve pipelines.
+type pipelineHandlers struct {
+	worker Worker
+	peers  *peerGroup
+	views  *groupViews
+}
+
+// route adds the calls for pipelines. The leader answers all of them, since only it knows how their loads get on.
+func (h pipelineHandlers) route(engine *gin.Engine) {
 	leader := func(repeats repetition, handle pipelineHandler) gin.HandlerFunc {
-		return respond(s.forward(s.toLeader, repeats, timed(func(ctx context.Context, c *gin.Context) (response, error) {
-			worker, runsPipelines := s.worker.(pipelineWorker)
+		return respond(h.peers.forward(h.peers.toLeader, repeats, timed(func(ctx context.Context, c *gin.Context) (response, error) {
+			worker, runsPipelines := h.worker.(pipelineWorker)
 			if isList := c.Request.Method == http.MethodGet && c.Param("name") == ""; !runsPipelines && isList {
 				return success([]api.PipelineStatus{}), nil
 			}
@@ -54,7 +61,7 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 		})))
 	}
 
-	root := engine.Group("/pipelines", s.requireReady)
+	root := engine.Group("/pipelines", requireReady(h.worker))
 	root.GET("", leader(repeatable, listPipelines))
 	root.POST("", leader(onlyOnce, applyPipeline))
 	root.GET("/:name", leader(repeatable, getOfPipeline(pipelineWorker.Pipeline)))
@@ -62,7 +69,7 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 	root.DELETE("/:name", leader(onlyOnce, changePipeline(pipelineWorker.DeletePipeline)))
 	root.GET("/:name/status", leader(repeatable, getOfPipeline(pipelineWorker.PipelineStatus)))
 	root.GET("/:name/tables", leader(repeatable, listPipelineTables))
-	root.GET("/:name/series", respond(timed(s.getPipelineSeries)))
+	root.GET("/:name/series", respond(timed(h.getPipelineSeries)))
 	root.POST("/:name/pause", leader(repeatable, changePipeline(pipelineWorker.PausePipeline)))
 	root.POST("/:name/approve", leader(onlyOnce, changePipeline(pipelineWorker.ApproveColumns)))
 	root.POST("/:name/resume", leader(onlyOnce, changePipeline(pipelineWorker.ResumePipeline)))
@@ -74,11 +81,11 @@ func (s *Server) routePipelines(engine *gin.Engine) {
 	root.GET("/:name/preview", leader(repeatable, previewPipeline))
 	root.POST("/:name/preview", leader(repeatable, previewPipeline))
 	root.POST("/:name/plan", leader(repeatable, planPipeline))
-	s.routeVerifications(root)
-	s.routeJobs(root)
-	root.POST("/:name/loads", respond(timed(s.serveLoads)))
+	h.routeVerifications(root)
+	h.routeJobs(root)
+	root.POST("/:name/loads", respond(timed(h.serveLoads)))
 
-	engine.GET("/api/v1/table-events", s.requireReady, leader(repeatable, listTableEvents))
+	engine.GET("/api/v1/table-events", requireReady(h.worker), leader(repeatable, listTableEvents))
 }
 
 func listPipelines(ctx context.Context, worker pipelineWorker, _ *gin.Context) (response, error) {

@@ -19,7 +19,7 @@ type recordingWorker interface {
 
 // getPipelineSeries responds with the history of a pipeline. Any worker may have a part of it: the lag from the time when it was
 // the leader, the traffic of its tasks, and the rows that it has loaded.
-func (s *Server) getPipelineSeries(ctx context.Context, c *gin.Context) (response, error) {
+func (h pipelineHandlers) getPipelineSeries(ctx context.Context, c *gin.Context) (response, error) {
 	if err := checkQuery(c, "span", "local"); err != nil {
 		return response{}, err
 	}
@@ -31,7 +31,7 @@ func (s *Server) getPipelineSeries(ctx context.Context, c *gin.Context) (respons
 	if err != nil {
 		return response{}, err
 	}
-	worker, records := s.worker.(recordingWorker)
+	worker, records := h.worker.(recordingWorker)
 	if !records {
 		return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
 	}
@@ -43,7 +43,7 @@ func (s *Server) getPipelineSeries(ctx context.Context, c *gin.Context) (respons
 	}
 
 	path := "/pipelines/" + url.PathEscape(name) + "/series?" + localQuery(c)
-	for _, answer := range askPeers[api.PipelineSeries](ctx, s, s.otherWorkers(ctx), path) {
+	for _, answer := range askPeers[api.PipelineSeries](ctx, h.peers, h.otherWorkers(ctx), path) {
 		series.Add(answer.value)
 		series.Warnings = answer.warn(series.Warnings)
 	}
@@ -52,16 +52,16 @@ func (s *Server) getPipelineSeries(ctx context.Context, c *gin.Context) (respons
 
 // otherWorkers returns the ids of the other members of the group. If the group can't be described, it returns those that
 // run a task.
-func (s *Server) otherWorkers(ctx context.Context) (ids []string) {
+func (h pipelineHandlers) otherWorkers(ctx context.Context) (ids []string) {
 	ctx, cancel := context.WithTimeout(ctx, peerViewTimeout)
 	defer cancel()
-	members, err := s.worker.Browser().Workers(ctx)
+	members, err := h.worker.Browser().Workers(ctx)
 	if err != nil {
-		return s.viewNotOlderThan(maxNumbersAge).workers
+		return h.views.viewNotOlderThan(maxNumbersAge).workers
 	}
 
 	for _, member := range members {
-		if id := s.workerIDOf(member); id != s.cfg.WorkerID {
+		if id := h.peers.workerIDOf(member); id != h.peers.ownID {
 			ids = append(ids, id)
 		}
 	}

@@ -11,7 +11,20 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-func (s *Server) listPlugins(ctx context.Context, c *gin.Context) (response, error) {
+// pluginHandlers serve plugins and the validation of configurations.
+type pluginHandlers struct {
+	worker   Worker
+	services connectorServices
+}
+
+func (h pluginHandlers) route(engine *gin.Engine) {
+	plugins := engine.Group("/connector-plugins", requireReady(h.worker))
+	plugins.GET("", respond(timed(h.listPlugins)))
+	plugins.GET("/:class/config", respond(timed(h.getPluginConfig)))
+	plugins.PUT("/:class/config/validate", respond(timed(h.validateConfig)))
+}
+
+func (h pluginHandlers) listPlugins(ctx context.Context, c *gin.Context) (response, error) {
 	connectorsOnly := true
 	if _, isGiven := c.GetQuery("connectorsOnly"); isGiven {
 		var err error
@@ -20,33 +33,33 @@ func (s *Server) listPlugins(ctx context.Context, c *gin.Context) (response, err
 		}
 	}
 
-	plugins := s.worker.Plugins(ctx, connectorsOnly)
-	if s.pipelines != nil {
+	plugins := h.worker.Plugins(ctx, connectorsOnly)
+	if h.services.pipelines != nil {
 		at := slices.IndexFunc(plugins, func(p api.PluginInfo) bool { return p.Type != "sink" && p.Type != "source" })
 		if at < 0 {
 			at = len(plugins)
 		}
 		plugins = slices.Insert(plugins, at,
-			api.PluginInfo{Class: pipelinefile.Class, Type: pipelineconnector.Type, Version: s.worker.ServerInfo().Penstock})
+			api.PluginInfo{Class: pipelinefile.Class, Type: pipelineconnector.Type, Version: h.worker.ServerInfo().Penstock})
 	}
 	return success(plugins), nil
 }
 
-func (s *Server) getPluginConfig(ctx context.Context, c *gin.Context) (response, error) {
+func (h pluginHandlers) getPluginConfig(ctx context.Context, c *gin.Context) (response, error) {
 	if isForPipeline(c) {
 		return success(pipelinefile.SettingKeys()), nil
 	}
 
-	keys, err := s.worker.PluginConfig(ctx, pathParam(c, "class"), c.Query("version"))
+	keys, err := h.worker.PluginConfig(ctx, pathParam(c, "class"), c.Query("version"))
 	return success(keys), err
 }
 
-func (s *Server) validateConfig(ctx context.Context, c *gin.Context) (response, error) {
+func (h pluginHandlers) validateConfig(ctx context.Context, c *gin.Context) (response, error) {
 	var config api.Config
 	if err := decodeBody(c, &config); err != nil {
 		return response{}, err
 	}
 
-	infos, err := s.connectorsOf(c).Validate(ctx, pathParam(c, "class"), config)
+	infos, err := h.services.connectorsOf(c).Validate(ctx, pathParam(c, "class"), config)
 	return success(infos), err
 }

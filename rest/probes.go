@@ -18,23 +18,22 @@ var ErrStandby = errors.New("another run uses the data directory")
 func NewProbes(cfg Config, health func(context.Context) (started bool, err error)) *Server {
 	s := newServer(cfg, health)
 	for _, listener := range cfg.Listeners {
-		s.addEndpoint(&endpoint{listener: listener}, s.routeProbes)
+		s.addEndpoint(&endpoint{listener: listener}, s.healthHandlers().routeProbes, s.metricsHandlers().route)
 	}
 	return s
 }
 
-func (s *Server) routeProbes(engine *gin.Engine) {
-	s.routeMetrics(engine)
-	engine.GET("/health", respond(s.getReadiness))
-	engine.GET("/health/ready", respond(s.getReadiness))
-	engine.GET("/health/live", respond(s.getLiveness))
+func (h healthHandlers) routeProbes(engine *gin.Engine) {
+	engine.GET("/health", respond(h.getReadiness))
+	engine.GET("/health/ready", respond(h.getReadiness))
+	engine.GET("/health/live", respond(h.getLiveness))
 }
 
-func (s *Server) getReadiness(c *gin.Context) (response, error) {
+func (h healthHandlers) getReadiness(c *gin.Context) (response, error) {
 	ctx, cancel := context.WithTimeout(c.Request.Context(), healthTimeout)
 	defer cancel()
 
-	started, err := s.health(ctx)
+	started, err := h.health(ctx)
 	status, health := judgeHealth(started, err)
 	health.Message = "The details are in /health of the REST API."
 	if errors.Is(err, ErrStandby) {

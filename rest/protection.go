@@ -54,7 +54,7 @@ func (s *Server) protect(e *endpoint, next http.Handler) http.Handler {
 
 		setHeaders(w, s.cfg.Headers)
 		if countFields(r) > maxRequestFields {
-			s.countRefusal(badHeaders)
+			s.refusals.count(badHeaders)
 			r.Header, r.Trailer = nil, nil // the HTTP server keeps the request for a moment after the answer
 			stopReading(r)
 			w.Header().Set("Connection", "close")
@@ -64,7 +64,7 @@ func (s *Server) protect(e *endpoint, next http.Handler) http.Handler {
 		}
 
 		if !s.isOwnHost(e, r.Host) {
-			s.countRefusal(badHost)
+			s.refusals.count(badHost)
 			writeError(w, http.StatusMisdirectedRequest,
 				"this interface does not serve the host name "+r.Host+": add it to rest.allowed.hosts, or use an address")
 			return
@@ -76,13 +76,13 @@ func (s *Server) protect(e *endpoint, next http.Handler) http.Handler {
 		}
 
 		crossOrigin := s.cfg.CrossOrigin
-		crossOrigin.needsLogin = s.needsLogin()
+		crossOrigin.needsLogin = s.auth.needsLogin()
 		isAllowed, isAnswered := crossOrigin.check(w, r)
 		if isAnswered {
 			return
 		}
 		if err := browserCheck.Check(r); err != nil && !isAllowed {
-			s.countRefusal(badOrigin)
+			s.refusals.count(badOrigin)
 			writeError(w, http.StatusForbidden,
 				"refused, since a browser sent it from another origin that access.control.allow.origin does not name: "+err.Error())
 			return
@@ -128,15 +128,17 @@ func trimSlash(next http.Handler) http.Handler {
 	})
 }
 
-// requireReady refuses calls until the worker has read its internal topics.
-func (s *Server) requireReady(c *gin.Context) {
-	if err := s.checkReady(c); err != nil {
-		abort(c, errNotReady)
+// requireReady returns a step that refuses calls until the worker has read its internal topics.
+func requireReady(worker Worker) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		if err := checkReady(c, worker); err != nil {
+			abort(c, errNotReady)
+		}
 	}
 }
 
-func (s *Server) checkReady(c *gin.Context) error {
-	if s.worker.Ready() {
+func checkReady(c *gin.Context, worker Worker) error {
+	if worker.Ready() {
 		return nil
 	}
 	c.Header("Retry-After", "1")

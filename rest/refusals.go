@@ -25,7 +25,10 @@ const (
 	jsonDuplicateKey = "json_duplicate_key"
 )
 
-func newRefusalCounter() *prometheus.CounterVec {
+// refusalCounter counts refusals by their reason.
+type refusalCounter struct{ *prometheus.CounterVec }
+
+func newRefusalCounter() refusalCounter {
 	refusals := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "penstock_rest_refusals_total",
 		Help: "Connections and requests of the REST interface that were refused or delayed.",
@@ -39,7 +42,7 @@ func newRefusalCounter() *prometheus.CounterVec {
 	} {
 		refusals.WithLabelValues(reason) // so that the first refusal shows as an increase
 	}
-	return refusals
+	return refusalCounter{refusals}
 }
 
-func (s *Server) countRefusal(reason string) { s.refusals.WithLabelValues(reason).Inc() }
+func (r refusalCounter) count(reason string) { r.WithLabelValues(reason).Inc() }

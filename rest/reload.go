@@ -9,22 +9,22 @@ import (
 	"github.com/penstockio/penstock/rest/api"
 )
 
-func (s *Server) startReload(ctx context.Context, c *gin.Context) (response, error) {
+func (h connectorHandlers) startReload(ctx context.Context, c *gin.Context) (response, error) {
 	var request api.ReloadRequest
 	if err := decodeBody(c, &request); err != nil {
 		return response{}, err
 	}
 
-	info, err := s.worker.StartReload(ctx, pathParam(c, "name"), request)
+	info, err := h.worker.StartReload(ctx, pathParam(c, "name"), request)
 	return response{status: http.StatusAccepted, body: info}, err
 }
 
-func (s *Server) getReload(c *gin.Context) (response, error) {
-	info, err := s.worker.Reload(pathParam(c, "name"))
+func (h connectorHandlers) getReload(c *gin.Context) (response, error) {
+	info, err := h.worker.Reload(pathParam(c, "name"))
 	return success(info), err
 }
 
-func (s *Server) cancelReload(ctx context.Context, c *gin.Context) (response, error) {
-	info, err := s.worker.CancelReload(ctx, pathParam(c, "name"))
+func (h connectorHandlers) cancelReload(ctx context.Context, c *gin.Context) (response, error) {
+	info, err := h.worker.CancelReload(ctx, pathParam(c, "name"))
 	return success(info), err
 }

@@ -344,7 +344,7 @@ func maySee(session *access.Session, connector string) bool {
 
 // currentConfig returns the configuration of a connector as the group has it now, or nil if there is no such connector.
 func (g *guardedCall) currentConfig(name string) (map[string]string, error) {
-	if err := g.server.checkReady(g.c); err != nil {
+	if err := checkReady(g.c, g.server.worker); err != nil {
 		return nil, err
 	}
 	ctx, cancel := requestContext(g.c)
@@ -353,7 +353,7 @@ func (g *guardedCall) currentConfig(name string) (map[string]string, error) {
 		return nil, err
 	}
 
-	info, err := g.server.connectorsOf(g.c).Info(ctx, name)
+	info, err := g.server.services.connectorsOf(g.c).Info(ctx, name)
 	if errs.KindOf(err) == errs.NotFound {
 		return nil, nil
 	}
@@ -550,7 +550,7 @@ func mayValidate(g *guardedCall) error {
 // isSignedByWorker needs Kafka Connect's signature, and a worker as the caller. That signature alone covers only the body, so
 // an eavesdropper could send it again, also for another connector. [peer.ForwardedHeader] holds for one call only.
 func isSignedByWorker(g *guardedCall) error {
-	if err := g.server.checkReady(g.c); err != nil {
+	if err := checkReady(g.c, g.server.worker); err != nil {
 		return err
 	}
 	signer := g.server.worker.Signer()

@@ -38,7 +38,7 @@ var rocketMQConverters = map[string]string{
 }
 
 // flatCreateRequest returns the request that a call with a flat configuration stands for.
-func (s *Server) flatCreateRequest(c *gin.Context, given api.Config) (api.CreateRequest, error) {
+func (s connectorServices) flatCreateRequest(c *gin.Context, given api.Config) (api.CreateRequest, error) {
 	request := api.CreateRequest{Name: pathParam(c, "name"), Config: api.Config{}}
 	for _, key := range slices.Sorted(maps.Keys(given)) {
 		value, err := fromRocketMQValue(key, given[key])
@@ -72,7 +72,7 @@ func (s *Server) flatCreateRequest(c *gin.Context, given api.Config) (api.Create
 const routedTopicKey = "transforms.topicname.replacement"
 
 // topicKeyOf returns the key that names the one topic of a class.
-func (s *Server) topicKeyOf(ctx context.Context, class string) string {
+func (s connectorServices) topicKeyOf(ctx context.Context, class string) string {
 	keys, _ := s.worker.PluginConfig(ctx, class, "") // the worker refuses an unknown class later
 	for _, name := range []string{"topic", "kafka.topic", "topics"} {
 		if slices.ContainsFunc(keys, func(key api.ConfigKey) bool { return key.Name == name }) {
@@ -99,16 +99,16 @@ func fromRocketMQValue(key, value string) (string, error) {
 		"Choose a class from GET /connector-plugins?connectorsOnly=false", key, value)
 }
 
-func (s *Server) createFlatConnector(c *gin.Context) (response, error) {
+func (h connectorHandlers) createFlatConnector(c *gin.Context) (response, error) {
 	var config api.Config
 	if err := decodeBody(c, &config); err != nil {
 		return response{}, err
 	}
-	request, err := s.flatCreateRequest(c, config)
+	request, err := h.services.flatCreateRequest(c, config)
 	if err != nil {
 		return response{}, err
 	}
-	return s.create(c, request)
+	return h.create(c, request)
 }
 
 // mayCreateFlat notes the configuration as the caller has written it.

@@ -124,7 +124,7 @@ func mayUseReferences(g *guardedCall) error {
 }
 
 // isReadable reports whether the caller may read one of the subjects that have a schema. subject says in which context the id is.
-func (h schemaServer) isReadable(ctx context.Context, c *gin.Context, id int, subject string) (bool, error) {
+func (h schemaHandlers) isReadable(ctx context.Context, c *gin.Context, id int, subject string) (bool, error) {
 	if sessionOf(c).IsSuper() {
 		return true, nil
 	}
@@ -137,7 +137,7 @@ func (h schemaServer) isReadable(ctx context.Context, c *gin.Context, id int, su
 }
 
 // contextFilter returns a function that reports whether the caller may know that a context exists.
-func (h schemaServer) contextFilter(ctx context.Context, c *gin.Context) (isVisible func(name string) bool) {
+func (h schemaHandlers) contextFilter(ctx context.Context, c *gin.Context) (isVisible func(name string) bool) {
 	if sessionOf(c).IsAllowed(access.Describe, access.Cluster, access.ClusterName) {
 		return func(string) bool { return true }
 	}
@@ -155,7 +155,7 @@ func (h schemaServer) contextFilter(ctx context.Context, c *gin.Context) (isVisi
 func mayReadSchemaID(g *guardedCall) error {
 	ctx, cancel := requestContext(g.c)
 	defer cancel()
-	h := schemaServer{g.server.cfg.Schemas}
+	h := schemaHandlers{g.server.cfg.Schemas}
 	id, err := strconv.Atoi(pathParam(g.c, "id"))
 	if err != nil {
 		return hideSchema(pathParam(g.c, "id"), nil)
@@ -170,7 +170,7 @@ func mayReadSchemaID(g *guardedCall) error {
 func mayReadSchemaGUID(g *guardedCall) error {
 	ctx, cancel := requestContext(g.c)
 	defer cancel()
-	h, guid := schemaServer{g.server.cfg.Schemas}, pathParam(g.c, "guid")
+	h, guid := schemaHandlers{g.server.cfg.Schemas}, pathParam(g.c, "guid")
 	ids, err := h.registry.IDsOfGUID(ctx, guid)
 	if err != nil && schemas.CodeOf(err) != schemas.SchemaNotFound {
 		return hideSchema(guid, err)

@@ -26,12 +26,11 @@ const schemaContentType = "application/vnd.schemaregistry.v1+json"
 // registryVersion is the version of Confluent's registry whose interface we serve.
 const registryVersion = "8.0.0"
 
-// schemaServer has the handlers of the schema registry.
-type schemaServer struct{ registry *registry.Registry }
+// schemaHandlers has the handlers of the schema registry.
+type schemaHandlers struct{ registry *registry.Registry }
 
-// routeSchemas adds the calls of the schema registry.
-func (s *Server) routeSchemas(engine *gin.Engine) {
-	h := schemaServer{s.cfg.Schemas}
+// routeAll adds the calls of the schema registry.
+func (h schemaHandlers) routeAll(engine *gin.Engine) {
 	h.route(&engine.RouterGroup)
 
 	// Clients that use a context often have it in the address of the registry, as in http://localhost:8083/contexts/.name.
@@ -48,7 +47,7 @@ func (s *Server) routeSchemas(engine *gin.Engine) {
 }
 
 // route adds the calls that exist in each context.
-func (h schemaServer) route(group *gin.RouterGroup) {
+func (h schemaHandlers) route(group *gin.RouterGroup) {
 	get := func(path string, handle schemaHandler) {
 		group.GET(path, respondSchema(handle))
 		group.HEAD(path, respondSchema(handle)) // the HTTP server leaves out the body
@@ -239,7 +238,7 @@ func answerVersions(versions []schemas.Version) []versionAnswer {
 	return answers
 }
 
-func (h schemaServer) listSchemas(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) listSchemas(ctx context.Context, c *gin.Context) (any, error) {
 	filter, err := subjectFilter(c)
 	if err != nil {
 		return nil, err
@@ -277,7 +276,7 @@ func checkListSize(versions []schemas.Version) error {
 }
 
 // hasRoom reports whether the caller may add to the registry.
-func (h schemaServer) hasRoom(c *gin.Context) bool {
+func (h schemaHandlers) hasRoom(c *gin.Context) bool {
 	return sessionOf(c).IsSuper() || h.registry.Bytes() < registry.MaxBytesForUsers
 }
 
@@ -287,7 +286,7 @@ func fullRegistryError() error {
 }
 
 // checkRoom returns an error if the registry is too full for a new version from this caller.
-func (h schemaServer) checkRoom(ctx context.Context, c *gin.Context, schema schemas.Schema, normalize bool) error {
+func (h schemaHandlers) checkRoom(ctx context.Context, c *gin.Context, schema schemas.Schema, normalize bool) error {
 	if h.hasRoom(c) {
 		return nil
 	}
@@ -300,7 +299,7 @@ func (h schemaServer) checkRoom(ctx context.Context, c *gin.Context, schema sche
 // checkRoomForSetting returns an error if the registry is too full for a new level or mode from this caller. One that
 // exists may be changed. get is the method of the registry that reads it.
 func checkRoomForSetting[S any](
-	ctx context.Context, h schemaServer, c *gin.Context, get func(context.Context, string, bool) (S, error),
+	ctx context.Context, h schemaHandlers, c *gin.Context, get func(context.Context, string, bool) (S, error),
 ) error {
 	if h.hasRoom(c) {
 		return nil
@@ -383,12 +382,12 @@ func intQuery(c *gin.Context, name string, byDefault int) (int, error) {
 const anyID = 0
 
 // locate returns the subject in the query, in the context in which it has the id.
-func (h schemaServer) locate(ctx context.Context, c *gin.Context, id int) string {
+func (h schemaHandlers) locate(ctx context.Context, c *gin.Context, id int) string {
 	return h.registry.Locate(ctx, inContext(c, c.Query("subject")), id)
 }
 
 // findByID returns the schema with the id in the path.
-func (h schemaServer) findByID(ctx context.Context, c *gin.Context) (int, schemas.Schema, error) {
+func (h schemaHandlers) findByID(ctx context.Context, c *gin.Context) (int, schemas.Schema, error) {
 	id, err := strconv.Atoi(pathParam(c, "id"))
 	if err != nil {
 		return 0, schemas.Schema{}, schemas.Errorf(schemas.SchemaNotFound, "Schema %s not found", pathParam(c, "id"))
@@ -397,7 +396,7 @@ func (h schemaServer) findByID(ctx context.Context, c *gin.Context) (int, schema
 	return id, schema, err
 }
 
-func (h schemaServer) getSchema(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) getSchema(ctx context.Context, c *gin.Context) (any, error) {
 	id, schema, err := h.findByID(ctx, c)
 	if err != nil {
 		return nil, err
@@ -412,7 +411,7 @@ func (h schemaServer) getSchema(ctx context.Context, c *gin.Context) (any, error
 	return answer, err
 }
 
-func (h schemaServer) getSchemaText(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) getSchemaText(ctx context.Context, c *gin.Context) (any, error) {
 	id, schema, err := h.findByID(ctx, c)
 	if err != nil {
 		return nil, err
@@ -422,7 +421,7 @@ func (h schemaServer) getSchemaText(ctx context.Context, c *gin.Context) (any, e
 }
 
 // usersOfID returns the versions that have the schema with the id in the path.
-func (h schemaServer) usersOfID(ctx context.Context, c *gin.Context) ([]schemas.Version, error) {
+func (h schemaHandlers) usersOfID(ctx context.Context, c *gin.Context) ([]schemas.Version, error) {
 	id, _, err := h.findByID(ctx, c)
 	if err != nil {
 		return nil, err
@@ -435,7 +434,7 @@ func (h schemaServer) usersOfID(ctx context.Context, c *gin.Context) ([]schemas.
 	return readableVersions(c, versions), err
 }
 
-func (h schemaServer) getSubjectsOfSchema(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) getSubjectsOfSchema(ctx context.Context, c *gin.Context) (any, error) {
 	versions, err := h.usersOfID(ctx, c)
 	subjects := []string{}
 	for _, v := range latestVersions(versions) {
@@ -452,7 +451,7 @@ type subjectVersion struct {
 	Version int    `json:"version"`
 }
 
-func (h schemaServer) getVersionsOfSchema(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) getVersionsOfSchema(ctx context.Context, c *gin.Context) (any, error) {
 	versions, err := h.usersOfID(ctx, c)
 	answer := []subjectVersion{}
 	for _, v := range versions {
@@ -464,7 +463,7 @@ func (h schemaServer) getVersionsOfSchema(ctx context.Context, c *gin.Context) (
 	return page(c, answer)
 }
 
-func (h schemaServer) getSchemaByGUID(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) getSchemaByGUID(ctx context.Context, c *gin.Context) (any, error) {
 	schema, err := h.registry.ByGUID(ctx, pathParam(c, "guid"))
 	if err != nil {
 		return nil, err
@@ -478,7 +477,7 @@ type contextID struct {
 	ID      int    `json:"id"`
 }
 
-func (h schemaServer) getIDsOfGUID(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) getIDsOfGUID(ctx context.Context, c *gin.Context) (any, error) {
 	ids, err := h.registry.IDsOfGUID(ctx, pathParam(c, "guid"))
 	answer := []contextID{}
 	isVisible := h.contextFilter(ctx, c)
@@ -490,7 +489,7 @@ func (h schemaServer) getIDsOfGUID(ctx context.Context, c *gin.Context) (any, er
 	return answer, err
 }
 
-func (h schemaServer) listSubjects(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) listSubjects(ctx context.Context, c *gin.Context) (any, error) {
 	filter, err := subjectFilter(c)
 	if err != nil {
 		return nil, err
@@ -502,7 +501,7 @@ func (h schemaServer) listSubjects(ctx context.Context, c *gin.Context) (any, er
 	return page(c, slices.DeleteFunc(subjects, func(subject string) bool { return !mayReadSubject(c, subject) }))
 }
 
-func (h schemaServer) lookUpSchema(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) lookUpSchema(ctx context.Context, c *gin.Context) (any, error) {
 	_, schema, err := readSchema(c)
 	if err != nil {
 		return nil, err
@@ -518,7 +517,7 @@ func (h schemaServer) lookUpSchema(ctx context.Context, c *gin.Context) (any, er
 	return answerVersion(v), err
 }
 
-func (h schemaServer) deleteSubject(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) deleteSubject(ctx context.Context, c *gin.Context) (any, error) {
 	isPermanent, err := optionQuery(c, "permanent")
 	if err != nil {
 		return nil, err
@@ -526,7 +525,7 @@ func (h schemaServer) deleteSubject(ctx context.Context, c *gin.Context) (any, e
 	return h.registry.DeleteSubject(ctx, subjectParam(c), isPermanent)
 }
 
-func (h schemaServer) listVersions(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) listVersions(ctx context.Context, c *gin.Context) (any, error) {
 	filter, err := subjectFilter(c)
 	if err != nil {
 		return nil, err
@@ -538,7 +537,7 @@ func (h schemaServer) listVersions(ctx context.Context, c *gin.Context) (any, er
 	return page(c, numbers)
 }
 
-func (h schemaServer) registerSchema(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) registerSchema(ctx context.Context, c *gin.Context) (any, error) {
 	request, schema, err := readSchema(c)
 	if err != nil {
 		return nil, err
@@ -564,7 +563,7 @@ func (h schemaServer) registerSchema(ctx context.Context, c *gin.Context) (any, 
 	return answer, err
 }
 
-func (h schemaServer) listContexts(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) listContexts(ctx context.Context, c *gin.Context) (any, error) {
 	names, err := h.registry.Contexts(ctx)
 	if err != nil {
 		return nil, err
@@ -577,7 +576,7 @@ func (h schemaServer) listContexts(ctx context.Context, c *gin.Context) (any, er
 	return page(c, names)
 }
 
-func (h schemaServer) deleteContext(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) deleteContext(ctx context.Context, c *gin.Context) (any, error) {
 	return nil, h.registry.DeleteContext(ctx, pathParam(c, "context"))
 }
 
@@ -595,7 +594,7 @@ func versionParam(c *gin.Context) (int, error) {
 	return n, nil
 }
 
-func (h schemaServer) findVersion(ctx context.Context, c *gin.Context) (schemas.Version, error) {
+func (h schemaHandlers) findVersion(ctx context.Context, c *gin.Context) (schemas.Version, error) {
 	number, err := versionParam(c)
 	if err != nil {
 		return schemas.Version{}, err
@@ -607,7 +606,7 @@ func (h schemaServer) findVersion(ctx context.Context, c *gin.Context) (schemas.
 	return h.registry.FindVersion(ctx, h.registry.Locate(ctx, subjectParam(c), anyID), number, withDeleted)
 }
 
-func (h schemaServer) getVersion(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) getVersion(ctx context.Context, c *gin.Context) (any, error) {
 	v, err := h.findVersion(ctx, c)
 	if err != nil {
 		return nil, err
@@ -616,7 +615,7 @@ func (h schemaServer) getVersion(ctx context.Context, c *gin.Context) (any, erro
 	return answerVersion(v), err
 }
 
-func (h schemaServer) getVersionText(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) getVersionText(ctx context.Context, c *gin.Context) (any, error) {
 	v, err := h.findVersion(ctx, c)
 	if err != nil {
 		return nil, err
@@ -625,7 +624,7 @@ func (h schemaServer) getVersionText(ctx context.Context, c *gin.Context) (any, 
 	return rawSchema(text), err
 }
 
-func (h schemaServer) getReferencedBy(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) getReferencedBy(ctx context.Context, c *gin.Context) (any, error) {
 	number, err := versionParam(c)
 	if err != nil {
 		return nil, err
@@ -640,7 +639,7 @@ func (h schemaServer) getReferencedBy(ctx context.Context, c *gin.Context) (any,
 	}))
 }
 
-func (h schemaServer) deleteVersion(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) deleteVersion(ctx context.Context, c *gin.Context) (any, error) {
 	number, err := versionParam(c)
 	if err != nil {
 		return nil, err
@@ -659,7 +658,7 @@ type compatibilityAnswer struct {
 
 // checkCompatibility answers whether a schema is compatible with a version, or with all to which the subject's level
 // applies.
-func (h schemaServer) checkCompatibility(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) checkCompatibility(ctx context.Context, c *gin.Context) (any, error) {
 	_, schema, err := readSchema(c)
 	if err != nil {
 		return nil, err
@@ -707,7 +706,7 @@ type levelSettings struct {
 	Level string `json:"compatibilityLevel"`
 }
 
-func (h schemaServer) getLevel(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) getLevel(ctx context.Context, c *gin.Context) (any, error) {
 	orInherited, err := optionQuery(c, "defaultToGlobal")
 	if err != nil {
 		return nil, err
@@ -716,7 +715,7 @@ func (h schemaServer) getLevel(ctx context.Context, c *gin.Context) (any, error)
 	return levelAnswer{level}, err
 }
 
-func (h schemaServer) putLevel(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) putLevel(ctx context.Context, c *gin.Context) (any, error) {
 	var request levelSettings
 	if err := decodeBody(c, &request); err != nil {
 		return nil, err
@@ -728,7 +727,7 @@ func (h schemaServer) putLevel(ctx context.Context, c *gin.Context) (any, error)
 	return levelRequest{string(level)}, err
 }
 
-func (h schemaServer) deleteLevel(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) deleteLevel(ctx context.Context, c *gin.Context) (any, error) {
 	level, err := h.registry.DeleteLevel(ctx, subjectParam(c))
 	return levelAnswer{level}, err
 }
@@ -737,7 +736,7 @@ type modeAnswer struct {
 	Mode string `json:"mode"`
 }
 
-func (h schemaServer) getMode(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) getMode(ctx context.Context, c *gin.Context) (any, error) {
 	orInherited, err := optionQuery(c, "defaultToGlobal")
 	if err != nil {
 		return nil, err
@@ -746,7 +745,7 @@ func (h schemaServer) getMode(ctx context.Context, c *gin.Context) (any, error) 
 	return modeAnswer{string(mode)}, err
 }
 
-func (h schemaServer) putMode(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) putMode(ctx context.Context, c *gin.Context) (any, error) {
 	isForced, err := optionQuery(c, "force")
 	if err != nil {
 		return nil, err
@@ -762,7 +761,7 @@ func (h schemaServer) putMode(ctx context.Context, c *gin.Context) (any, error) 
 	return modeAnswer{string(mode)}, err
 }
 
-func (h schemaServer) deleteMode(ctx context.Context, c *gin.Context) (any, error) {
+func (h schemaHandlers) deleteMode(ctx context.Context, c *gin.Context) (any, error) {
 	mode, err := h.registry.DeleteMode(ctx, subjectParam(c))
 	return modeAnswer{string(mode)}, err
 }

@@ -87,27 +87,27 @@ type Config struct {
 	Warnings   func() []string       // of other parts of the node, for /health; it may be nil
 }
 
-// Server is the HTTP server of a node.
+// Server is the HTTP server of a node. It owns the listeners and the guard, and routes.go gives it the handlers.
 type Server struct {
 	cfg       Config
 	log       *slog.Logger
-	levels    *logging.Levels
-	worker    Worker                   // nil on a node without a worker
-	pipelines pipelineconnector.Worker // nil unless the worker runs pipelines
 	health    func(context.Context) (started bool, err error)
-	peers     *http.Client // for calls to other workers; nil without a worker
 	endpoints []*endpoint
+	started   time.Time
 
+	// These are unset on a node without a worker.
+	worker   Worker
+	services connectorServices
+	peers    *peerGroup
+
+	// The guard needs these.
 	access     *access.Store
-	logins     *login.Authenticator
-	forwarded  *peer.Verifier
-	refusals   *prometheus.CounterVec
-	calls      *callMetrics
-	userLimits userLimits
+	auth       *authenticator
 	cookies    cookieJar
-
-	sharedView sharedView
-	started    time.Time
+	forwarded  *peer.Verifier
+	userLimits userLimits
+	refusals   refusalCounter
+	calls      *callMetrics
 
 	running context.Context // ends with Shutdown
 	stop    context.CancelFunc
@@ -116,17 +116,26 @@ type Server struct {
 // New returns a server of the whole interface for a worker. It answers requests after Serve was called.
 func New(cfg Config, worker Worker) *Server {
 	s := newServer(cfg, worker.Health)
-	s.worker, s.peers = worker, newPeerClient(cfg.PeerTLS)
-	s.pipelines, _ = worker.(pipelineconnector.Worker)
+	pipelines, _ := worker.(pipelineconnector.Worker)
+	s.worker, s.services = worker, connectorServices{worker: worker, pipelines: pipelines}
+	s.peers = &peerGroup{
+		worker:   worker,
+		services: s.services,
+		auth:     s.auth,
+		client:   newPeerClient(cfg.PeerTLS),
+		log:      s.log,
+		ownID:    cfg.WorkerID,
+		isHTTPS:  cfg.IsAdvertisedHTTPS,
+	}
 
 	routes := append(s.workerRoutes(), routeOpenAPI)
 	if !cfg.HidesConsole {
 		routes = append(routes, routeConsole)
 	}
 	if cfg.Schemas != nil {
-		routes = append(routes, s.routeSchemas)
+		routes = append(routes, schemaHandlers{cfg.Schemas}.routeAll)
 	}
-	withAdmin := append(slices.Clone(routes), s.routeAdmin)
+	withAdmin := append(slices.Clone(routes), s.loggerHandlers().route)
 	if !cfg.SeparateAdmin {
 		routes = withAdmin
 	}
@@ -135,21 +144,12 @@ func New(cfg Config, worker Worker) *Server {
 		s.addEndpoint(&endpoint{listener: listener, tls: cfg.TLS}, routes...)
 	}
 	for _, listener := range cfg.AdminListeners {
-		s.addEndpoint(&endpoint{listener: listener, tls: cfg.AdminTLS, isAdmin: true}, s.routeAdmin, s.routeMetrics)
+		s.addEndpoint(&endpoint{listener: listener, tls: cfg.AdminTLS, isAdmin: true}, s.loggerHandlers().route, s.metricsHandlers().route)
 	}
 	if cfg.Socket != nil {
 		s.addEndpoint(&endpoint{listener: cfg.Socket, isLocal: true}, withAdmin...)
 	}
 	return s
-}
-
-// workerRoutes returns the groups of calls that each listener of a worker has.
-func (s *Server) workerRoutes() []func(*gin.Engine) {
-	return []func(*gin.Engine){
-		s.routeMonitoring, s.routeConnectors, s.routeAccess, s.routeBackup, s.routeGroupLetters, s.routeAlerts,
-		s.routeSession, s.routeOverview, s.routeTopics, s.routeMessages, s.routeMQTT, s.routePipelines, s.routeBuses,
-		s.routeRequests,
-	}
 }
 
 // NewMonitor returns a server for a node without a worker. Its listeners have only /health and /metrics, and its socket has the
@@ -158,11 +158,10 @@ func (s *Server) workerRoutes() []func(*gin.Engine) {
 func NewMonitor(cfg Config, health func() error) *Server {
 	s := newServer(cfg, func(context.Context) (bool, error) { return true, health() })
 	for _, listener := range cfg.Listeners {
-		s.addEndpoint(&endpoint{listener: listener, tls: cfg.TLS}, s.routeMonitoring)
+		s.addEndpoint(&endpoint{listener: listener, tls: cfg.TLS}, s.healthHandlers().route, s.metricsHandlers().route)
 	}
 	if cfg.Socket != nil {
-		s.addEndpoint(&endpoint{listener: cfg.Socket, isLocal: true}, s.routeAccess, s.routeBackup, s.routeGroupLetters,
-			s.routeMessages, s.routeMQTT)
+		s.addEndpoint(&endpoint{listener: cfg.Socket, isLocal: true}, s.nodeRoutes()...)
 	}
 	return s
 }
@@ -176,18 +175,18 @@ func newServer(cfg Config, health func(context.Context) (bool, error)) *Server {
 		cfg.Limits = admission.DefaultLimits()
 	}
 
+	logins := login.New(login.Config{
+		Store:          cfg.Security.Access,
+		Tokens:         cfg.Security.Tokens,
+		Names:          cfg.Security.Names,
+		LimitsFailures: true,
+	})
 	s := &Server{
-		cfg:    cfg,
-		log:    cfg.Log,
-		levels: cfg.Levels,
-		health: health,
-		access: cfg.Security.Access,
-		logins: login.New(login.Config{
-			Store:          cfg.Security.Access,
-			Tokens:         cfg.Security.Tokens,
-			Names:          cfg.Security.Names,
-			LimitsFailures: true,
-		}),
+		cfg:       cfg,
+		log:       cfg.Log,
+		health:    health,
+		access:    cfg.Security.Access,
+		auth:      &authenticator{security: cfg.Security, access: cfg.Security.Access, logins: logins},
 		forwarded: peer.NewVerifier(cfg.WorkerID, time.Now()),
 		refusals:  newRefusalCounter(),
 		started:   time.Now().UTC(),
@@ -215,85 +214,6 @@ func (s *Server) newEngine() *gin.Engine {
 	engine.NoRoute(func(c *gin.Context) { abort(c, errNoSuchPath) })
 	engine.NoMethod(answerOtherMethod)
 	return engine
-}
-
-func (s *Server) routeMonitoring(engine *gin.Engine) {
-	s.routeMetrics(engine)
-	engine.GET("/health", respond(s.getHealth))
-	engine.GET("/health/ready", respond(s.getHealth))
-	engine.GET("/health/live", respond(s.getLiveness))
-}
-
-// routeAdmin adds the calls for administrators. They are answered even before the worker is ready, except for changes
-// on all workers of the group.
-func (s *Server) routeAdmin(engine *gin.Engine) {
-	engine.GET("/admin/loggers", respond(s.listLoggers))
-	engine.GET("/admin/loggers/:logger", respond(s.getLogger))
-	engine.PUT("/admin/loggers/:logger", respond(s.putLogger))
-}
-
-func (s *Server) routeConnectors(engine *gin.Engine) {
-	leader := func(handle handler) gin.HandlerFunc { return respond(s.forward(s.toLeader, repeatable, handle)) }
-	leaderOnce := func(handle handler) gin.HandlerFunc { return respond(s.forward(s.toLeader, onlyOnce, handle)) }
-	owner := func(handle handler) gin.HandlerFunc { return respond(s.forward(s.toOwner, repeatable, handle)) }
-	changingPipeline := func(handle handler) gin.HandlerFunc { return s.atLeaderIf(isForPipeline, s.toLeader, handle) }
-	readingPipeline := func(handle handler) gin.HandlerFunc { return s.atLeaderIf(isForPipeline, s.toKnownLeader, handle) }
-
-	getServerInfo := func(*gin.Context) (response, error) { return success(s.worker.ServerInfo()), nil }
-	engine.GET("/", s.leadBrowsersToConsole, s.requireReady, respond(getServerInfo))
-
-	root := engine.Group("", s.requireReady)
-	root.GET("/connectors", s.atLeaderIf(s.listsPipelineStatuses, s.toKnownLeader, s.listConnectors))
-	root.POST("/connectors", leader(s.createConnector))
-
-	connector := root.Group("/connectors/:name")
-	connector.GET("", respond(s.getConnector))
-	connector.POST("", leader(s.createFlatConnector))
-	connector.DELETE("", leader(timed(s.deleteConnector)))
-	connector.GET("/config", respond(s.getConfig))
-	connector.PUT("/config", leader(timed(s.putConfig)))
-	connector.PATCH("/config", leader(timed(s.patchConfig)))
-	connector.GET("/status", readingPipeline(s.getStatus))
-	connector.GET("/offsets", respond(timed(s.getOffsets)))
-	connector.GET("/topics", respond(s.getActiveTopics))
-	connector.PUT("/topics/reset", respond(s.changeBy(http.StatusAccepted, connectorService.ResetActiveTopics)))
-	connector.POST("/signals", refusePipeline, respond(timed(s.sendSignal)))
-	connector.PUT("/pause", changingPipeline(s.changeBy(http.StatusAccepted, connectorService.Pause)))
-	connector.PUT("/resume", changingPipeline(s.changeBy(http.StatusAccepted, connectorService.Resume)))
-	connector.PUT("/stop", leader(s.changeBy(http.StatusNoContent, connectorService.Stop)))
-	connector.POST("/stop", leader(s.changeBy(http.StatusNoContent, connectorService.Stop)))
-	connector.POST("/restart", owner(timed(s.restartConnector)))
-
-	// Kafka Connect would ignore dry_run. So the calls that have it are also served under a path that only we have.
-	ours := root.Group("/api/v1/connectors/:name", refusePipeline)
-	for _, group := range []*gin.RouterGroup{connector.Group("", refusePipeline), ours} {
-		group.PATCH("/offsets", leader(s.alterOffsets))
-		group.DELETE("/offsets", leader(s.resetOffsets))
-	}
-
-	ours.GET("/dlq", respond(timed(s.listDeadLetters)))
-	ours.GET("/dlq/records/:id", respond(timed(s.getDeadLetter)))
-	ours.POST("/dlq/replay", leaderOnce(s.replayDeadLetters))
-	ours.POST("/dlq/discard", leaderOnce(s.discardDeadLetters))
-	ours.DELETE("/warnings", leader(change(http.StatusNoContent, s.worker.AcknowledgeWarnings)))
-	ours.DELETE("/conditions/:code", leader(timed(s.acknowledgeConditions)))
-	ours.POST("/resync", respond(timed(s.resync)))
-	ours.POST("/reload", leaderOnce(timed(s.startReload)))
-	ours.GET("/reload", leader(s.getReload))
-	ours.DELETE("/reload", leaderOnce(timed(s.cancelReload)))
-
-	connector.GET("/tasks", respond(s.getTasks))
-	connector.GET("/tasks-config", respond(s.getTaskConfigs))
-	connector.GET("/tasks/:task/status", readingPipeline(s.getTaskStatus))
-	connector.POST("/tasks/:task/restart", owner(timed(s.restartTask)))
-	connector.POST("/tasks", respond(fromWorker(s.worker.PutTasks)))
-	connector.PUT("/fence", respond(fromWorker(s.worker.FenceTasks)))
-
-	root.GET("/api/v1/logs", refusePipeline, respond(s.getLogs))
-
-	root.GET("/connector-plugins", respond(timed(s.listPlugins)))
-	root.GET("/connector-plugins/:class/config", respond(timed(s.getPluginConfig)))
-	root.PUT("/connector-plugins/:class/config/validate", respond(timed(s.validateConfig)))
 }
 
 // addEndpoint gives an endpoint a server with some groups of routes.
@@ -375,7 +295,28 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		errs = append(errs, err)
 	}
 	if s.peers != nil {
-		s.peers.CloseIdleConnections()
+		s.peers.client.CloseIdleConnections()
 	}
 	return errors.Join(errs...)
+}
+
+// warnings returns what an operator has to look at, although the node works.
+func (s *Server) warnings() (warnings []string) {
+	for _, e := range s.endpoints {
+		name := "REST listener " + e.listener.Addr().String() + ": "
+		if !IsLoopback(e.listener) && s.auth.knowsAccess() && s.access.IsOpen() {
+			warnings = append(warnings, name+access.OpenWarning)
+		}
+		if e.tls != nil && e.tls.Warning() != "" {
+			warnings = append(warnings, name+e.tls.Warning())
+		}
+	}
+
+	if s.auth.needsLogin() && slices.Contains(s.cfg.CrossOrigin.Origins, "*") {
+		warnings = append(warnings, "access.control.allow.origin=* has no effect, since callers log in: name the origins")
+	}
+	if s.cfg.Warnings != nil {
+		warnings = append(warnings, s.cfg.Warnings()...)
+	}
+	return warnings
 }

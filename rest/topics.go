@@ -13,53 +13,60 @@ import (
 	"github.com/penstockio/penstock/worker/browse"
 )
 
-// routeTopics adds the calls for topics and consumer groups. Any worker answers them.
-func (s *Server) routeTopics(engine *gin.Engine) {
-	type browser = *browse.Browser
-
-	group := engine.Group("/api/v1", s.requireReady)
-	group.GET("/topics", respond(listWith(s, browser.Topics)))
-	group.GET("/topics/:topic", respond(timed(s.getTopic)))
-	group.POST("/topics/:topic", respond(s.changeTopic(http.StatusCreated, browser.CreateTopic)))
-	group.PATCH("/topics/:topic", respond(s.changeTopic(http.StatusNoContent, browser.AlterTopic)))
-	group.DELETE("/topics/:topic", respond(s.deleteWith("topic", browser.DeleteTopic)))
-	group.POST("/topics/:topic/search", respond(timed(s.searchTopic)))
-
-	group.GET("/groups", respond(listWith(s, browser.Groups)))
-	group.GET("/groups/:group", respond(timed(s.getGroup)))
-	group.PATCH("/groups/:group/offsets", respond(timed(s.resetGroup)))
-	group.DELETE("/groups/:group", respond(s.deleteWith("group", browser.DeleteGroup)))
+// topicHandlers serve topics and consumer groups.
+type topicHandlers struct {
+	worker    Worker
+	producers *producers.Tracker
+	views     *groupViews
 }
 
-func listWith[T any](s *Server, list func(*browse.Browser, context.Context, browse.Selection) (T, error)) handler {
+// route adds the calls for topics and consumer groups. Any worker answers them.
+func (h topicHandlers) route(engine *gin.Engine) {
+	type browser = *browse.Browser
+
+	group := engine.Group("/api/v1", requireReady(h.worker))
+	group.GET("/topics", respond(listWith(h.worker, browser.Topics)))
+	group.GET("/topics/:topic", respond(timed(h.getTopic)))
+	group.POST("/topics/:topic", respond(h.changeTopic(http.StatusCreated, browser.CreateTopic)))
+	group.PATCH("/topics/:topic", respond(h.changeTopic(http.StatusNoContent, browser.AlterTopic)))
+	group.DELETE("/topics/:topic", respond(h.deleteWith("topic", browser.DeleteTopic)))
+	group.POST("/topics/:topic/search", respond(timed(h.searchTopic)))
+
+	group.GET("/groups", respond(listWith(h.worker, browser.Groups)))
+	group.GET("/groups/:group", respond(timed(h.getGroup)))
+	group.PATCH("/groups/:group/offsets", respond(timed(h.resetGroup)))
+	group.DELETE("/groups/:group", respond(h.deleteWith("group", browser.DeleteGroup)))
+}
+
+func listWith[T any](worker Worker, list func(*browse.Browser, context.Context, browse.Selection) (T, error)) handler {
 	return timed(func(ctx context.Context, c *gin.Context) (response, error) {
 		selection, err := parseSelection(c)
 		if err != nil {
 			return response{}, err
 		}
 
-		page, err := list(s.worker.Browser(), ctx, selection)
+		page, err := list(worker.Browser(), ctx, selection)
 		return success(page), err
 	})
 }
 
 // deleteWith returns a handler that deletes what a parameter of the path names.
-func (s *Server) deleteWith(param string, remove func(*browse.Browser, context.Context, string) error) handler {
+func (h topicHandlers) deleteWith(param string, remove func(*browse.Browser, context.Context, string) error) handler {
 	return timed(func(ctx context.Context, c *gin.Context) (response, error) {
 		if err := checkQuery(c); err != nil {
 			return response{}, err
 		}
 
-		return response{status: http.StatusNoContent}, remove(s.worker.Browser(), ctx, pathParam(c, param))
+		return response{status: http.StatusNoContent}, remove(h.worker.Browser(), ctx, pathParam(c, param))
 	})
 }
 
-func (s *Server) getTopic(ctx context.Context, c *gin.Context) (response, error) {
-	details, err := s.worker.Browser().Topic(ctx, pathParam(c, "topic"))
+func (h topicHandlers) getTopic(ctx context.Context, c *gin.Context) (response, error) {
+	details, err := h.worker.Browser().Topic(ctx, pathParam(c, "topic"))
 
-	details.Producers = hideOtherProducers(sessionOf(c), s.cfg.Producers.Of(details.Name))
+	details.Producers = hideOtherProducers(sessionOf(c), h.producers.Of(details.Name))
 	details.Connectors = []string{}
-	for _, user := range s.currentView().connectorsUsing(sessionOf(c), []string{details.Name}) {
+	for _, user := range h.views.currentView().connectorsUsing(sessionOf(c), []string{details.Name}) {
 		details.Connectors = append(details.Connectors, user.Name)
 	}
 	return success(details), err
@@ -80,14 +87,14 @@ func hideOtherProducers(caller *access.Session, all []producers.Producer) []prod
 	return all
 }
 
-func (s *Server) changeTopic(status int, apply func(*browse.Browser, context.Context, string, api.TopicChange) error) handler {
+func (h topicHandlers) changeTopic(status int, apply func(*browse.Browser, context.Context, string, api.TopicChange) error) handler {
 	return timed(func(ctx context.Context, c *gin.Context) (response, error) {
 		var change api.TopicChange
 		if err := decodeOnlyBody(c, &change); err != nil {
 			return response{}, err
 		}
 
-		return response{status: status}, apply(s.worker.Browser(), ctx, pathParam(c, "topic"), change)
+		return response{status: status}, apply(h.worker.Browser(), ctx, pathParam(c, "topic"), change)
 	})
 }
 
@@ -99,31 +106,31 @@ func decodeOnlyBody(c *gin.Context, v any) error {
 	return decodeBody(c, v)
 }
 
-func (s *Server) searchTopic(ctx context.Context, c *gin.Context) (response, error) {
+func (h topicHandlers) searchTopic(ctx context.Context, c *gin.Context) (response, error) {
 	var search api.Search
 	if err := decodeOnlyBody(c, &search); err != nil {
 		return response{}, err
 	}
 	topic := pathParam(c, "topic")
 
-	result, err := s.worker.Browser().Search(ctx, topic, search)
+	result, err := h.worker.Browser().Search(ctx, topic, search)
 	if err == nil {
 		auditReading(c, topic)
 	}
 	return success(result), err
 }
 
-func (s *Server) getGroup(ctx context.Context, c *gin.Context) (response, error) {
-	details, err := s.worker.Browser().Group(ctx, pathParam(c, "group"))
+func (h topicHandlers) getGroup(ctx context.Context, c *gin.Context) (response, error) {
+	details, err := h.worker.Browser().Group(ctx, pathParam(c, "group"))
 	return success(details), err
 }
 
-func (s *Server) resetGroup(ctx context.Context, c *gin.Context) (response, error) {
+func (h topicHandlers) resetGroup(ctx context.Context, c *gin.Context) (response, error) {
 	var reset api.GroupReset
 	if err := decodeOnlyBody(c, &reset); err != nil {
 		return response{}, err
 	}
 
-	moves, err := s.worker.Browser().ResetGroup(ctx, pathParam(c, "group"), reset)
+	moves, err := h.worker.Browser().ResetGroup(ctx, pathParam(c, "group"), reset)
 	return success(moves), err
 }

@@ -77,7 +77,7 @@ func (l *userLimits) of(user string) *userLimit {
 
 // isLimited reports whether the limits for each user apply to the caller.
 func (g *guardedCall) isLimited() bool {
-	return g.isLoggedIn && g.server.needsLogin() && !g.session.IsAllowed(access.Alter, access.Cluster, access.ClusterName)
+	return g.isLoggedIn && g.server.auth.needsLogin() && !g.session.IsAllowed(access.Alter, access.Cluster, access.ClusterName)
 }
 
 // countCall counts a call among those of its user, or refuses it. In both cases, end has to be called after the call.
@@ -93,7 +93,7 @@ func (g *guardedCall) countCall() (end func(), err error) {
 		g.c.Header("Connection", "close")
 	}
 	if !isCounted {
-		g.server.countRefusal(tooManyUserCalls)
+		g.server.refusals.count(tooManyUserCalls)
 		g.c.Header("Retry-After", "5")
 		err = api.Errorf(http.StatusServiceUnavailable,
 			"%s has %d requests that run or wait; make fewer at a time", g.session.Principal(), maxOpenUserCalls)
@@ -138,7 +138,7 @@ func (g *guardedCall) awaitTurn() (end func(), err error) {
 
 	turns := g.turnsIn(limit)
 	if !turns.TryAcquire(1) {
-		g.server.countRefusal(tooManyUserCalls)
+		g.server.refusals.count(tooManyUserCalls)
 		ctx, cancel := context.WithTimeout(g.c.Request.Context(), maxTurnWait)
 		defer cancel()
 		if turns.Acquire(ctx, 1) != nil {
@@ -197,7 +197,7 @@ func (g *guardedCall) payForBody(bytes *rate.Limiter) (int, error) {
 		size = smallBodySize
 	}
 	if bytes.Tokens() < float64(size) {
-		g.server.countRefusal(tooManyUserBytes)
+		g.server.refusals.count(tooManyUserBytes)
 	}
 	return size, bytes.WaitN(r.Context(), size)
 }

@@ -21,10 +21,10 @@ type verifyingWorker interface {
 }
 
 // routeVerifications adds the calls that verify a pipeline. The worker that runs its source's task answers them.
-func (s *Server) routeVerifications(root *gin.RouterGroup) {
+func (h pipelineHandlers) routeVerifications(root *gin.RouterGroup) {
 	route := func(repeats repetition, status int, handle verifyHandler) gin.HandlerFunc {
-		return respond(s.forward(s.toSourceTask, repeats, timed(func(ctx context.Context, c *gin.Context) (response, error) {
-			worker, verifies := s.worker.(verifyingWorker)
+		return respond(h.peers.forward(h.toSourceTask, repeats, timed(func(ctx context.Context, c *gin.Context) (response, error) {
+			worker, verifies := h.worker.(verifyingWorker)
 			if !verifies {
 				return response{}, api.Errorf(http.StatusNotImplemented, "This worker runs no pipelines")
 			}
@@ -58,15 +58,15 @@ func byID(do func(verifyingWorker, context.Context, string, string) (api.Verific
 }
 
 // toSourceTask is the route to the worker that runs the source of the pipeline in the path.
-func (s *Server) toSourceTask(ctx context.Context, c *gin.Context) (workerURL string, err error) {
+func (h pipelineHandlers) toSourceTask(ctx context.Context, c *gin.Context) (workerURL string, err error) {
 	_, server, _ := strings.Cut(c.Query("id"), "@") // the id of a verification ends with its server
-	return s.ownerOfServer(ctx, pathParam(c, "name"), cmp.Or(server, c.Query("server")))
+	return h.ownerOfServer(ctx, pathParam(c, "name"), cmp.Or(server, c.Query("server")))
 }
 
-func (s *Server) ownerOfServer(ctx context.Context, pipeline, server string) (workerURL string, err error) {
+func (h pipelineHandlers) ownerOfServer(ctx context.Context, pipeline, server string) (workerURL string, err error) {
 	source := pipelinefile.ConnectorName(pipeline, pipelinefile.SourcePart(server))
-	if tasks, err := s.worker.Tasks(source); err != nil || len(tasks) == 0 {
+	if tasks, err := h.worker.Tasks(source); err != nil || len(tasks) == 0 {
 		return "", nil // this worker's handler says what is wrong
 	}
-	return s.worker.Owner(ctx, api.TaskID{Connector: source})
+	return h.worker.Owner(ctx, api.TaskID{Connector: source})
 }
