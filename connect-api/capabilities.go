@@ -79,7 +79,7 @@ type Capabilities struct {
 	// pipeline then fetches them, if it can.
 	NeedsWholeRows bool `json:"needs_whole_rows,omitempty"`
 
-	// CutsOver is true if an application can take over the sink's replicas when their pipeline ends. See replica.Finisher.
+	// CutsOver is true if an application can take over the sink's replicas when their pipeline ends. See replica.CutoverTarget.
 	CutsOver bool `json:"cuts_over,omitempty"`
 
 	// TagsVersions is true if the sink can give a name to a version of a replica. See replica.Tagger.

@@ -15,6 +15,27 @@ type Adopter interface {
 	Survey(ctx context.Context, name Name) (Survey, error)
 }
 
+// PreparedChecker is a [Adopter] that can tell a plan what the first load does with a prepared table.
+type PreparedChecker interface {
+	// CheckPrepared returns the error of [Misfit] if the table does not fit. Otherwise it returns the columns that the
+	// pipeline does not write, and whose values the load would lose. It changes nothing.
+	CheckPrepared(ctx context.Context, t *Table) (emptied []string, _ error)
+}
+
+// InPlaceAdopter is an [Adopter] that changes a prepared table in place, so that the columns which the source does not send keep
+// their values.
+type InPlaceAdopter interface {
+	// BeginDirectLoad is called in the place of Stage, and gives the table the columns that it lacks. The load then fills the
+	// table as it would fill a new one. If the table needs a staging table, it changes nothing and returns [errors.ErrUnsupported].
+	BeginDirectLoad(ctx context.Context, s *Step) error
+
+	// HasValues reports whether a row has a value in a column that [Adopter.Survey] has named.
+	HasValues(ctx context.Context, name Name, column string) (bool, error)
+
+	// EmptyColumn sets such a column to null in all rows.
+	EmptyColumn(ctx context.Context, name Name, column string) error
+}
+
 // Survey describes a table that a user may have prepared.
 type Survey struct {
 	Columns []string

@@ -6,9 +6,9 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
 
-// Finisher is a [Target] whose tables an application can take over. Its sink declares [connectapi.Capabilities.CutsOver]. All
+// CutoverTarget is a [Target] whose tables an application can take over. Its sink declares [connectapi.Capabilities.CutsOver]. All
 // methods are called in a session of their own, and may be called again after an interruption.
-type Finisher interface {
+type CutoverTarget interface {
 	// ListTables returns the names of all tables that have a state, whoever owns them.
 	ListTables(ctx context.Context) ([]Name, error)
 
@@ -23,16 +23,13 @@ type Finisher interface {
 	// what the target has refused.
 	AddDeferred(ctx context.Context, tables []*Table) ([]tablescan.SchemaGap, error)
 
+	// Tidy follows AddDeferred. It moves the copies of dropped tables out of the application's way, and gives the other tables the
+	// source's names for their indexes, and fresh statistics. It returns what the target has refused.
+	Tidy(ctx context.Context, tables OwnTables) ([]tablescan.SchemaGap, error)
+
 	// HandOver removes the columns with a [Role] from some tables, then all else that the target keeps for them, and their states
 	// last. A table that does not exist, or that the sink has not written yet, has no columns.
 	HandOver(ctx context.Context, tables []*Table) error
-}
-
-// Tidier is a [Finisher] with a further step, which follows AddDeferred.
-type Tidier interface {
-	// Tidy moves the copies of dropped tables out of the application's way, and gives the other tables the source's names for
-	// their indexes, and fresh statistics. It returns what the target has refused.
-	Tidy(ctx context.Context, tables OwnTables) ([]tablescan.SchemaGap, error)
 }
 
 // OwnTables are the tables of a target that belong to a sink.
@@ -42,7 +39,7 @@ type OwnTables struct {
 	Topics  map[Name]string // by the names in the target
 }
 
-// CutoverMarker is a [Finisher] whose HandOver leaves a mark for each table, before it removes anything.
+// CutoverMarker is a [CutoverTarget] whose HandOver leaves a mark for each table, before it removes anything.
 type CutoverMarker interface {
 	// FindCutoverMark returns the mark of a table, or nil if it has none. The table need not exist any more.
 	FindCutoverMark(ctx context.Context, name Name) (*CutoverMark, error)
@@ -54,9 +51,9 @@ type CutoverMark struct {
 	Removal string // the statement with which a user removes the mark
 }
 
-// Attacher is an [Adopter] that can have tables with [Table.IsFallback]. If it is a [Transactor], Swap must use the
+// FallbackTarget is an [Adopter] that can have tables with [Table.IsFallback]. If it is a [Transactor], Swap must use the
 // transaction in its context for such a table, even without atomic DDL.
-type Attacher interface {
+type FallbackTarget interface {
 	// IsAttaching reports whether the tables that no pipeline has are equal to those of the source now.
 	IsAttaching() bool
 
@@ -65,4 +62,11 @@ type Attacher interface {
 
 	// Attach stores the state of a table, and removes the mark of an earlier cutover.
 	Attach(ctx context.Context, s *Step) error
+
+	// PrepareSwap gives a table the column names of its complete staging table, and changes no row. That keeps the DDL of a swap
+	// out of the transaction of the tables.
+	PrepareSwap(ctx context.Context, s *Step) error
+
+	// CleanUpSwap removes what a committed swap has left.
+	CleanUpSwap(ctx context.Context, name Name) error
 }

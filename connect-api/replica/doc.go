@@ -1,9 +1,60 @@
-// Package replica keeps tables of a target equal to those in a table stream (package tablestream). A sink embeds [Config],
-// implements [Target], and returns the task of replicasink.Open if replica.enabled is set.
-// Package tabletarget has a smaller interface, and the engine behind both is internal/pipeline/sink.
+// Package replica declares what the target of a pipeline implements. Package tabletarget has a smaller interface.
 //
-// The package decides everything that is the same for all targets: names, which schema changes are made in place, when a table needs a
-// load, which records are repeats, the columns of the modes, and rows without a key. A target only carries out the steps.
+// A sink embeds [Config], implements [Target], and passes both to package replicasink, which runs the engine. The engine decides
+// everything that is the same for all targets: names, schema evolution, loads, repeated records, the columns of the modes, and rows
+// without a key. A target only carries out the steps. Package replicatest tests a target.
+//
+// # What a target implements
+//
+// Only [Target] is required. It gives a pipeline all modes, resyncs and schema evolution. Each further interface adds a feature,
+// and an indented one builds on the one above. Most targets begin with [Loader] and [Scanner].
+//
+//	Loads and writes
+//	  Loader                 parallel loads that bypass the topic; faster with a ColumnWriter or a NativeWriter
+//	    RangeCommitter       its writers only prepare files, which the task commits
+//	    Indexer              indexes are built after the rows are loaded
+//	  Spooler                loads through the topic make large files with little memory
+//	  HashIndexer            the index of a table without a key is built only when it is needed
+//	  Grouper                one round trip serves many tables
+//	  Transactor             readers see only whole transactions of the source
+//	Verification
+//	  Scanner                penstock verify, and resyncs by comparison
+//	    ScopeScanner         resyncs of single partitions or shards of a history
+//	      RangeScanner       tables are compared range by range
+//	    ComparisonChecker    a table that another tool has filled is compared instead of loaded
+//	Types and schemas
+//	  CaseFolder             table names that differ only in case do not collide
+//	  Converter              users choose the target's own types for columns
+//	  Customizer             types depend on the target's settings
+//	  OriginalKeeper         values are stored in the source's own form, such as zero dates
+//	  Auditor                tables with values that an earlier release stored wrongly are resynced
+//	  Rebuilder              a search index takes changes while it is rebuilt
+//	  SchemaReconciler       the full schema, with defaults, indexes and constraints
+//	Tables that users create or change
+//	  Adopter                a table that a user has prepared keeps its types and constraints
+//	    PreparedChecker      a plan says whether such a table fits
+//	    InPlaceAdopter       such a table is loaded without a staging table
+//	  Replacer               a one-off copy keeps the constraints of the table that it replaces
+//	  OwnColumnChecker       a resync pauses before it loses the values in a user's own columns
+//	  RowCounter             a table that somebody has emptied is loaded again
+//	  Identifier             a table that somebody has dropped and created again is noticed
+//	  DatabaseIdentifier     a one-off copy refuses to replace the tables of its own source
+//	Erasure and versions, of which the first three need a Scanner
+//	  Remover                past rows are erased by their keys
+//	  Purger                 erased values also leave earlier versions
+//	    Rewriter             past rows are erased by rewriting files
+//	  Tagger                 the versions of all tables at one moment get a tag
+//	  Maintainer             the status shows files and table maintenance
+//	Cutover
+//	  CutoverTarget          an application takes the tables over
+//	    CutoverMarker        all pipelines then keep away from those tables
+//	  FallbackTarget         the database that the application has left stays current; it needs an Adopter
+//
+// The engine finds these interfaces at run time, so assert each one that a target implements:
+//
+//	var _ replica.Loader = (*myTarget)(nil)
+//
+// [Traits] has the abilities that need no method, such as atomic writes, concurrency, and partitioned or sorted tables.
 //
 // # Tables
 //
@@ -29,10 +80,6 @@
 // If the source or a target can't do that, the rows come as blocks in the topic.
 // A target that writes files should be a [Spooler] for them.
 //
-// # Distant targets
-//
-// With Traits.Concurrency, the calls for different tables overlap. A [Grouper] gets those of many tables in one call.
-//
 // # Whole transactions
 //
 // If the target is a [Transactor] and asks for it, the task writes its tables together, and commits only between two transactions
@@ -43,21 +90,4 @@
 // An adopted table that has the past rows of another pipeline is continued, or archived if it had another mode or another
 // secret for its hashes. Any other adopted table gets its rows from a staging table. If the target is an [Adopter], a table that a user
 // has prepared keeps its types and constraints. Claims decide between two pipelines that want the same tables.
-//
-// # The full schema
-//
-// A [Furnisher] can also give its tables the types, defaults, indexes and constraints of their sources.
-//
-// # Layouts
-//
-// A target with [Traits.Layouts] finds in each [Table] how that should be partitioned and sorted.
-//
-// # Verification
-//
-// A target that holds current rows should be a [Scanner], and its sink should offer replicasink.NewSession.
-//
-// # Cutover
-//
-// If the target is a [Finisher], the same session can hand its tables over to an application. A [CutoverMarker] then keeps all
-// pipelines away from them. An [Attacher] can then keep the old database current.
 package replica

@@ -15,6 +15,15 @@ import (
 // removingMemory is a memory whose past rows can be removed while its task is idle.
 type removingMemory struct{ loadingMemory }
 
+var _ interface {
+	replica.Loader
+	replica.Remover
+} = (*removingMemory)(nil)
+
+func (removingMemory) NoteDetails(context.Context, *replica.Table, []replica.Column) error {
+	return nil
+}
+
 func (removingMemory) CheckColumns(context.Context, *replica.Table, []replica.Column) error {
 	return nil
 }

@@ -21,6 +21,9 @@ type Grouper interface {
 	//
 	// The returned error counts for all calls. It is for a broken connection, after which their effect is unknown.
 	RunGroup(ctx context.Context, calls []*Call) error
+
+	// FindEmpty reports for each table whether it has no rows. It is only called for a [RowCounter].
+	FindEmpty(ctx context.Context, tables []*Table) ([]bool, error)
 }
 
 // MaxGroupTables bounds the calls in a group.
@@ -33,7 +36,7 @@ type Inspection struct {
 
 	Identity    string       // see [Identifier]
 	CutoverMark *CutoverMark // see [CutoverMarker]
-	IsRelaxed   bool         // [Furnisher.Relax] would do nothing, and is not called
+	IsRelaxed   bool         // [SchemaReconciler.Relax] would do nothing, and is not called
 }
 
 // CallKind names the method that a [Call] stands for.
@@ -45,7 +48,7 @@ const (
 	CallFind                          // Target.Find, with Step.Table and Wanted. Its result is Found
 	CallCreate                        // Target.Create, with Step
 	CallEndRanges                     // Indexer.EndRanges after the last round, with Step
-	CallFurnish                       // Furnisher.Furnish, with Step. Its result is Furnishing
+	CallReconcile                     // SchemaReconciler.Reconcile, with Step. Its result is Reconciliation
 	CallRange                         // all calls of a RangeWriter without receipts for one range, with Step.Table, Load, Range and Batches
 )
 
@@ -59,8 +62,8 @@ type Call struct {
 	Range   int64
 
 	// The target sets these.
-	IsDone     bool
-	Err        error
-	Found      map[string][]int64
-	Furnishing Furnishing
+	IsDone         bool
+	Err            error
+	Found          map[string][]int64
+	Reconciliation Reconciliation
 }

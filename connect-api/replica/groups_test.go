@@ -25,6 +25,14 @@ type groupingMemory struct {
 	declines func(context.Context, *replica.Call) bool
 }
 
+var _ interface {
+	replica.Loader
+	replica.Indexer
+	replica.Grouper
+	replica.Identifier
+	replica.CutoverMarker
+} = (*groupingMemory)(nil)
+
 type inGroup struct{}
 
 // newGroupingMemory returns a memory with groups. Its delay only counts for the steps that are made alone.
@@ -56,6 +64,10 @@ func (g *groupingMemory) Identify(context.Context, replica.Name) (string, error)
 func (g *groupingMemory) FindCutoverMark(context.Context, replica.Name) (*replica.CutoverMark, error) {
 	g.trips.Add(1)
 	return nil, nil
+}
+
+func (*groupingMemory) FindEmpty(context.Context, []*replica.Table) ([]bool, error) {
+	return nil, errors.ErrUnsupported // it is no RowCounter
 }
 
 func (g *groupingMemory) InspectGroup(ctx context.Context, names []replica.Name) ([]replica.Inspection, error) {

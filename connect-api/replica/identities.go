@@ -14,3 +14,9 @@ type Identifier interface {
 	// It returns "" if the table does not exist, or if the system has no such text.
 	Identify(ctx context.Context, name Name) (string, error)
 }
+
+// RowCounter is a [Target] that can tell whether somebody has removed the rows of a table.
+type RowCounter interface {
+	// HasRows reports whether a table has at least so many rows. That must be cheap for one row. It sees all that was written.
+	HasRows(ctx context.Context, t *Table, count int64) (bool, error)
+}

@@ -110,3 +110,10 @@ type Indexer interface {
 	// several rounds, and isLast is false if further ranges follow. It may be called more than once.
 	EndRanges(ctx context.Context, s *Step, isLast bool) error
 }
+
+// HashIndexer is a [Target] whose tables may lack the index of their hashes until a row has to be found.
+type HashIndexer interface {
+	// IndexHashes builds the index of the column with [RoleHash], unless the table has it. It returns
+	// [ErrPending] if a lock is in the way. Find must work without the index.
+	IndexHashes(ctx context.Context, t *Table) error
+}

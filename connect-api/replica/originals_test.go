@@ -25,6 +25,12 @@ type keeper struct {
 	finding *replica.Finding
 }
 
+var _ interface {
+	replica.Customizer
+	replica.OriginalKeeper
+	replica.Auditor
+} = (*keeper)(nil)
+
 func (*keeper) FormsOf(*replica.Table, replica.Column) tablestream.Forms {
 	return tablestream.MySQLValue
 }

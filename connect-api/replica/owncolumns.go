@@ -1,10 +1,18 @@
 package replica
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 )
+
+// OwnColumnChecker is a [Target] in which users can add columns of their own to a table.
+type OwnColumnChecker interface {
+	// LostColumns returns those columns that have values, if a load from s.From to s.Table would lose them. The step has no State.
+	// If the load would lose other objects of the user, it returns the error of [Step.LosesObjects].
+	LostColumns(ctx context.Context, s *Step) ([]string, error)
+}
 
 // OwnColumns returns those of a table's present columns that a user has added, since it has them neither before nor after a step.
 // It returns none if the table lacks a column that it should have, which somebody may only have renamed.

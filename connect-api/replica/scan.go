@@ -16,13 +16,9 @@ type Scanner interface {
 	// Scan calls emit with the canonical texts that the rows of a table have in some columns. It sees all that was written. It may
 	// leave out the rows that the filter refuses, whose indexes are those of the columns. emit may change the row.
 	Scan(ctx context.Context, t *Table, columns []Column, f *tablescan.Filter, emit func(*tablescan.Row) error) error
-}
 
-// DetailKeeper is a [Scanner] that stores some equal values differently, such as 1.5 and 1.50. A comparison with any other target
-// overlooks such differences.
-type DetailKeeper interface {
-	// NoteDetails gives the columns that are about to be scanned the details that they keep, with table.Type.WithDetails.
-	// Scan must make its texts with those types.
+	// NoteDetails gives the columns that are about to be scanned the details that they keep, with table.Type.WithDetails, such as
+	// the difference between 1.5 and 1.50. Scan must make its texts with those types. A comparison overlooks all other details.
 	NoteDetails(ctx context.Context, t *Table, columns []Column) error
 }
 
@@ -33,4 +29,11 @@ type RangeScanner interface {
 	// RangeRows returns the fewest rows that a range of a column should have, so that reading all ranges costs little more than
 	// one scan. That is 1 if an index finds them. It returns 0 if the table should be read whole.
 	RangeRows(ctx context.Context, t *Table, column int) (int64, error)
+}
+
+// ComparisonChecker is a [Scanner] that can tell whether a table may be resynced by comparison, even if another tool has
+// filled it. Such a resync writes new changes beside outdated rows, which may violate a constraint that the source obeys.
+type ComparisonChecker interface {
+	// WhyNotCompared returns a clause such as "it has triggers" if a table has to be loaded, and else "".
+	WhyNotCompared(ctx context.Context, t *Table) (string, error)
 }

@@ -9,24 +9,24 @@ import (
 // CodeSchemaLeftOut is the code of the condition which lists what a table lacks of its source's schema.
 const CodeSchemaLeftOut = "schema-left-out"
 
-// Furnisher is a [Target] that can give its tables the full schema of their sources. Such a table has [Table.IsFull].
+// SchemaReconciler is a [Target] that can give its tables the full schema of their sources. Such a table has [Table.IsFull].
 //
 // Create and Stage get the structure in their step if it is known, for the types of the columns and for partitions. Everything
-// else waits for Furnish, so that a load neither maintains indexes nor meets a constraint. Alter and Swap may remove whatever is in
-// their way, since Furnish follows them.
+// else waits for Reconcile, so that a load neither maintains indexes nor meets a constraint. Alter and Swap may remove whatever is in
+// their way, since Reconcile follows them.
 //
-// The source drops a constraint before a sink learns of that. So a step whose row is refused by a constraint from Furnish returns
+// The source drops a constraint before a sink learns of that. So a step whose row is refused by a constraint from Reconcile returns
 // [ErrPending]. The table is then opened again, which calls Relax.
 //
 // The names of tables in a structure are those in the target. Its columns have the names in [Column.Source].
-type Furnisher interface {
-	// WantsFullSchema reports whether the user has asked for it. If not, Swap must remove what Furnish has added to a table.
+type SchemaReconciler interface {
+	// WantsFullSchema reports whether the user has asked for it. If not, Swap must remove what Reconcile has added to a table.
 	WantsFullSchema() bool
 
-	// Furnish creates the indexes and constraints of s.Structure, and drops those of earlier structures that it no longer lists.
+	// Reconcile creates the indexes and constraints of s.Structure, and drops those of earlier structures that it no longer lists.
 	// It is called once the table has caught up, and also adds the foreign keys that have waited for the table. It is no error
 	// if the target can't create some of them.
-	Furnish(ctx context.Context, s *Step) (Furnishing, error)
+	Reconcile(ctx context.Context, s *Step) (Reconciliation, error)
 
 	// PrepareTypes makes the types of a table's columns accept the values of a structure that is ahead. It adds no constraint.
 	PrepareTypes(ctx context.Context, t *Table, s *tablestream.Structure) error
@@ -42,8 +42,8 @@ type Furnisher interface {
 	PlanStructure(t *Table, s *tablestream.Structure) (types []string, _ []tablestream.Omission)
 }
 
-// Furnishing is the result of [Furnisher.Furnish].
-type Furnishing struct {
+// Reconciliation is the result of [SchemaReconciler.Reconcile].
+type Reconciliation struct {
 	Omitted []tablestream.Omission // the target has no such thing, or it would be wrong there
 	Refused []tablestream.Omission // the target has tried to create it, and may succeed later
 

@@ -67,11 +67,11 @@ type Table struct {
 	// IsPrepared says that a user has created the table, see [Adopter]. Its columns may have other types than their Native.
 	IsPrepared bool
 
-	// IsFallback says that a prepared table is in the database which an application has left, see [Attacher]. Unless it is staged,
+	// IsFallback says that a prepared table is in the database which an application has left, see [FallbackTarget]. Unless it is staged,
 	// it lacks the columns with a role, and a Delete by those has no effect.
 	IsFallback bool
 
-	// IsFull says that the table has the full schema, see [Furnisher]. Its columns may have closer types than their Native.
+	// IsFull says that the table has the full schema, see [SchemaReconciler]. Its columns may have closer types than their Native.
 	IsFull bool
 
 	// Layout differs for two tables with the full schema if they have other generated columns, or another partition key.
@@ -80,7 +80,7 @@ type Table struct {
 	// Arrangement is how the table's rule has it partitioned and sorted. It is zero unless the target has [Traits.Layouts].
 	Arrangement Layout
 
-	// Source is its name in the table stream. It is only set for [Finisher.SetSequences], and if the table has a sequence.
+	// Source is its name in the table stream. It is only set for [CutoverTarget.SetSequences], and if the table has a sequence.
 	Source Name
 }
 

@@ -20,11 +20,6 @@ type Tagger interface {
 
 	// RemoveTag removes a tag, if the table has it.
 	RemoveTag(ctx context.Context, table Name, tag string) error
-}
-
-// TagWarner is a [Tagger] whose tags can have side effects.
-type TagWarner interface {
-	Tagger
 
 	// TagWarning returns what a user should know who tags a table and others in its catalog, or "".
 	TagWarning(ctx context.Context, table Name) (string, error)

@@ -112,6 +112,10 @@ type Traits struct {
 	// HasScopes says that Swap and Sweep obey [Step.Scope]. Otherwise each resync has all rows.
 	HasScopes bool
 
+	// StagesInPlace says that Stage empties the table itself, since the target has no staging tables. A table that several servers
+	// share is then never rebuilt.
+	StagesInPlace bool
+
 	// CopiesPlainly is true if the tables of a one-off copy end without the columns that have a role. Their rows are then
 	// not hashed.
 	CopiesPlainly bool
@@ -200,7 +204,7 @@ type Step struct {
 	// staging table, which has the same columns. It must be atomic or repeatable, so the staging table goes after the State is stored.
 	Scope *Scope
 
-	// Structure is for Create, Stage and [Furnisher.Furnish] of a table with the full schema. The first two may lack it.
+	// Structure is for Create, Stage and [SchemaReconciler.Reconcile] of a table with the full schema. The first two may lack it.
 	Structure *tablestream.Structure
 
 	// MayLeaveOut says that Write may return a [RefusalError], and that the table can then do without the refused rows.

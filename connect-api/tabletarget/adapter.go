@@ -40,13 +40,17 @@ type adapter struct {
 	states  stateStore
 }
 
+// The engine finds these interfaces at run time, so it would silently do without one whose methods no longer match.
+var _ replica.Loader = (*adapter)(nil)
+
 func (a *adapter) Traits() replica.Traits {
 	return replica.Traits{
-		MaxNameBytes: a.traits.MaxNameBytes - len(stagingPrefix),
-		IgnoresCase:  true,
-		Stamping:     replica.StampsMarkedRows,
-		Concurrency:  cmp.Or(a.traits.Concurrency, 8),
-		BatchBytes:   4 << 20, // rows take several times as much as JSON
+		MaxNameBytes:  a.traits.MaxNameBytes - len(stagingPrefix),
+		IgnoresCase:   true,
+		StagesInPlace: a.swapper == nil,
+		Stamping:      replica.StampsMarkedRows,
+		Concurrency:   cmp.Or(a.traits.Concurrency, 8),
+		BatchBytes:    4 << 20, // rows take several times as much as JSON
 	}
 }
 
@@ -177,9 +181,6 @@ func (a *adapter) swapIn(ctx context.Context, staging Table, name string) error 
 	}
 	return a.target.Drop(ctx, staging.Name)
 }
-
-// StagesInPlace reports whether Stage empties the table itself. A table that several servers share is then never rebuilt.
-func (a *adapter) StagesInPlace() bool { return a.swapper == nil }
 
 func (a *adapter) Stage(ctx context.Context, s *replica.Step) error {
 	return a.states.step(ctx, s, func() error { return a.recreate(ctx, a.describe(s.Table)) })

@@ -161,12 +161,17 @@ func (s rowStore) copyTo(ctx context.Context, to Table) error {
 // scanningAdapter is the [replica.Scanner] for a [Reader].
 type scanningAdapter struct{ *adapter }
 
+var _ interface {
+	replica.Loader
+	replica.Scanner
+} = (*scanningAdapter)(nil)
+
 // CheckColumns does nothing. A column that somebody has removed shows as rows that differ.
 func (scanningAdapter) CheckColumns(context.Context, *replica.Table, []replica.Column) error {
 	return nil
 }
 
-// NoteDetails implements [replica.DetailKeeper].
+// NoteDetails implements [replica.Scanner].
 func (a scanningAdapter) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
 	for i, c := range columns {
 		columns[i].Type = c.Type.WithDetails(a.traits.keptDetails(c.Type))

@@ -28,6 +28,14 @@ type target struct {
 	format string
 }
 
+// The engine finds these interfaces at run time, so it would silently do without one whose methods no longer match.
+var _ interface {
+	replica.Loader
+	replica.Indexer
+	replica.Scanner
+	replica.Remover
+} = (*target)(nil)
+
 func newTarget(client goredis.UniversalClient, cfg SinkConfig) *target {
 	return &target{client: client, prefix: cfg.Prefix, format: cfg.Format}
 }

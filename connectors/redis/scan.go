@@ -14,7 +14,7 @@ import (
 // CheckColumns finds nothing, since the server has no definitions.
 func (t *target) CheckColumns(context.Context, *replica.Table, []replica.Column) error { return nil }
 
-// NoteDetails implements [replica.DetailKeeper].
+// NoteDetails implements [replica.Scanner].
 func (t *target) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
 	for i, c := range columns {
 		kept := table.KeepsAll

@@ -9,7 +9,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 )
 
 var errFault = errors.New("the test has cut the connection")
@@ -89,6 +88,12 @@ type faultyTarget struct {
 	w *worker
 }
 
+var _ interface {
+	replica.Spooler
+	replica.Transactor
+	replica.ScopeScanner
+} = (*faultyTarget)(nil)
+
 // withFaults returns a faulty target that is a Loader and an Indexer if another is. A Loader also stays a Grouper.
 func (w *worker) withFaults(target replica.Target) replica.Target {
 	faulty := &faultyTarget{Target: target, faults: w.faults, w: w}
@@ -120,6 +125,8 @@ type faultyGrouper struct {
 	target *faultyTarget
 }
 
+var _ replica.Grouper = (*faultyGrouper)(nil)
+
 func (f faultyGrouper) RunGroup(ctx context.Context, calls []*replica.Call) error {
 	calls = slices.DeleteFunc(slices.Clone(calls), func(call *replica.Call) bool {
 		if len(call.Batches) > 0 {
@@ -137,6 +144,11 @@ type faultyLoader struct {
 	*faultyTarget
 	loader replica.Loader
 }
+
+var _ interface {
+	replica.Loader
+	replica.RangeCommitter
+} = (*faultyLoader)(nil)
 
 func (f faultyLoader) OpenRanges(ctx context.Context, l *replica.Load) (replica.RangeWriter, error) {
 	return f.loader.OpenRanges(ctx, l)
@@ -158,12 +170,17 @@ type faultyIndexer struct {
 	indexer replica.Indexer
 }
 
+var _ interface {
+	replica.Indexer
+	replica.HashIndexer
+} = (*faultyIndexer)(nil)
+
 func (f faultyIndexer) EndRanges(ctx context.Context, s *replica.Step, isLast bool) error {
 	return f.call("EndRanges", func() error { return f.indexer.EndRanges(ctx, s, isLast) })
 }
 
 func (f faultyIndexer) IndexHashes(ctx context.Context, t *replica.Table) error {
-	indexer, isIndexer := f.indexer.(abilities.HashIndexer)
+	indexer, isIndexer := f.indexer.(replica.HashIndexer)
 	if !isIndexer {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 )
 
-// LostColumns implements abilities.OwnColumnChecker. It returns the unknown fields of the first document that has any.
+// LostColumns implements [replica.OwnColumnChecker]. It returns the unknown fields of the first document that has any.
 func (t *target) LostColumns(ctx context.Context, s *replica.Step) (lost []string, _ error) {
 	if err := t.checkUnsharded(ctx, s); err != nil {
 		return nil, err

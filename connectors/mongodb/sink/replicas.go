@@ -33,6 +33,17 @@ type target struct {
 	leases  leases
 }
 
+// The engine finds these interfaces at run time, so it would silently do without one whose methods no longer match.
+var _ interface {
+	replica.Loader
+	replica.Indexer
+	replica.Scanner
+	replica.Adopter
+	replica.OwnColumnChecker
+	replica.RowCounter
+	replica.Remover
+} = (*target)(nil)
+
 func (t *target) Traits() replica.Traits {
 	return replica.Traits{
 		MaxNameBytes:  150,

@@ -51,7 +51,7 @@ func (t *target) CheckColumns(context.Context, *replica.Table, []replica.Column)
 const keptDetails = table.KeepsShortScale | table.KeepsNegativeZero | table.KeepsSRID |
 	table.KeepsJSONOrder | table.KeepsJSONRepeats | table.KeepsJSONDigits | table.KeepsJSONFractions
 
-// NoteDetails implements [replica.DetailKeeper].
+// NoteDetails implements [replica.Scanner].
 func (t *target) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
 	for i, c := range columns {
 		columns[i].Type = c.Type.WithDetails(keptDetails)
@@ -191,7 +191,7 @@ func appendPlainJSON(dst []byte, v bson.RawValue) []byte {
 	return append(dst, v.String()...)
 }
 
-// HasRows implements abilities.RowCounter.
+// HasRows implements [replica.RowCounter].
 func (t *target) HasRows(ctx context.Context, described *replica.Table, count int64) (bool, error) {
 	found, err := t.collectionOf(described).CountDocuments(ctx, bson.M{}, options.Count().SetLimit(count))
 	return found >= count, t.classify(err)

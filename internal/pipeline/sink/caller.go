@@ -31,7 +31,7 @@ type caller struct {
 
 	inspections wave.Group[*inspectionRequest]
 	emptiness   wave.Group[*emptinessRequest]
-	groups      [replica.CallFurnish + 1]wave.Group[*replica.Call]
+	groups      [replica.CallReconcile + 1]wave.Group[*replica.Call]
 	isBroken    bool // a call has failed in the open transaction
 }
 

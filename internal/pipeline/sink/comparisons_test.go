@@ -8,7 +8,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 )
 
-type fullSchemaTarget struct{ replica.Furnisher }
+type fullSchemaTarget struct{ replica.SchemaReconciler }
 
 func (fullSchemaTarget) WantsFullSchema() bool { return true }
 
@@ -36,7 +36,7 @@ func TestASinkNamesEachReasonForALoad(t *testing.T) {
 		"no key":             {edit: func(t *table) { t.next.Key = nil }, want: "it has no key"},
 		"whole transactions": {edit: func(t *table) { t.transactions = &transactions{} }, want: comparisons.WhyTransactions},
 		"a way back":         {edit: func(t *table) { t.state.IsWayBack = true }, want: comparisons.WhyTransactions},
-		"the full schema":    {edit: func(t *table) { t.target.Furnisher = fullSchemaTarget{} }, want: comparisons.WhyFullSchema},
+		"the full schema":    {edit: func(t *table) { t.target.SchemaReconciler = fullSchemaTarget{} }, want: comparisons.WhyFullSchema},
 		"no scans":           {edit: func(t *table) { t.target.Scanner = nil }, want: "the target can't be verified"},
 		"a copy":             {cfg: replica.Config{Copy: "load"}, want: "its kind of source has no comparisons"},
 		"a new mask":         {edit: func(t *table) { t.hidden = "a" }, want: "its rules hide or embed other columns than before"},

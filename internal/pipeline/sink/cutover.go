@@ -23,7 +23,7 @@ type ownTables struct {
 
 // handleObjects is the [dbobjects.Handler].
 func (s *scanSession) handleObjects(ctx context.Context, r dbobjects.Request) (dbobjects.Response, error) {
-	finisher := s.target.Finisher
+	finisher := s.target.CutoverTarget
 	keeper := s.target.ObjectKeeper
 	if finisher == nil || keeper == nil {
 		return dbobjects.Response{}, errors.New("only a SQL database has views, routines and triggers")
@@ -35,7 +35,7 @@ func (s *scanSession) handleObjects(ctx context.Context, r dbobjects.Request) (d
 }
 
 // openCutover returns what each request of a cutover works with.
-func (s *scanSession) openCutover(ctx context.Context) (_ replica.Finisher, own ownTables, err error) {
+func (s *scanSession) openCutover(ctx context.Context) (_ replica.CutoverTarget, own ownTables, err error) {
 	// A copy from several servers hands over the merged tables, and not each server's part. So it needs a session that sees
 	// whole tables.
 	if s.shared != nil {
@@ -44,7 +44,7 @@ func (s *scanSession) openCutover(ctx context.Context) (_ replica.Finisher, own 
 		s = newParts(cfg, s.wholeTables()).newSession()
 	}
 
-	finisher := s.target.Finisher
+	finisher := s.target.CutoverTarget
 	if finisher == nil || s.cfg.Mode != replica.Mirror {
 		return nil, own, fmt.Errorf("%w: only a mirror in a SQL database can be cut over", tablescan.ErrUnsupported)
 	}
@@ -71,13 +71,15 @@ func (s *scanSession) setSequences(ctx context.Context, r cutovers.Sequences) (n
 
 func (s *scanSession) addDeferred(ctx context.Context, _ calls.None) (result cutovers.Gaps, _ error) {
 	finisher, own, err := s.openCutover(ctx)
-	if err == nil {
-		result.Gaps, err = finisher.AddDeferred(ctx, own.Current)
+	if err != nil {
+		return result, err
 	}
-	if tidier := s.wholeTables().Tidier; tidier != nil && err == nil {
-		refused, err := tidier.Tidy(ctx, own.OwnTables)
-		return cutovers.Gaps{Gaps: append(result.Gaps, refused...)}, err
+	if result.Gaps, err = finisher.AddDeferred(ctx, own.Current); err != nil {
+		return result, err
 	}
+
+	refused, err := finisher.Tidy(ctx, own.OwnTables)
+	result.Gaps = append(result.Gaps, refused...)
 	return result, err
 }
 
@@ -89,7 +91,7 @@ func (s *scanSession) handOver(ctx context.Context, _ calls.None) (none calls.No
 	return none, finisher.HandOver(ctx, slices.Concat(own.Current, own.Dropped, own.absent))
 }
 
-func (s *scanSession) listOwn(ctx context.Context, finisher replica.Finisher) (ownTables, error) {
+func (s *scanSession) listOwn(ctx context.Context, finisher replica.CutoverTarget) (ownTables, error) {
 	var own ownTables
 	own.Topics = map[replica.Name]string{}
 	names, err := finisher.ListTables(ctx)

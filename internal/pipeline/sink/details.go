@@ -11,10 +11,10 @@ import (
 
 // noteDetails gives the columns of a scan the details that the target keeps. The first columns must be those of the source.
 func (s *setup) noteDetails(ctx context.Context, enc *rowbuffer.Encoder, columns []replica.Column) error {
-	if s.target.DetailKeeper == nil {
+	if s.target.Scanner == nil {
 		return nil
 	}
-	if err := s.target.DetailKeeper.NoteDetails(ctx, enc.Table, columns); err != nil {
+	if err := s.target.Scanner.NoteDetails(ctx, enc.Table, columns); err != nil {
 		return err
 	}
 

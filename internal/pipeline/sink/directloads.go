@@ -24,7 +24,7 @@ import (
 func (sc *schemaChanger) tryDirectLoad(
 	ctx context.Context, next tablestate.State, shape *shapes.Shape, d *tablestream.Definition,
 ) (isTried bool, _ error) {
-	loader, isFirst := sc.target.DirectLoader, next.Live == nil && next.Staged == nil
+	loader, isFirst := sc.target.InPlaceAdopter, next.Live == nil && next.Staged == nil
 	if loader == nil || !sc.table.wasAdoptedEmpty || !isFirst || next.Mode != replica.Mirror || d.IsOnlyCopy {
 		return false, nil
 	}
@@ -42,7 +42,7 @@ func (sc *schemaChanger) tryDirectLoad(
 func (t *storedTable) isLoadedDirectly() bool {
 	s := &t.stored
 	isFirstLoad := s.HasLoad() && !s.HasLoaded
-	return s.IsPrepared && s.Mode == replica.Mirror && isFirstLoad && s.Staged == nil && t.target.DirectLoader != nil
+	return s.IsPrepared && s.Mode == replica.Mirror && isFirstLoad && s.Staged == nil && t.target.InPlaceAdopter != nil
 }
 
 // checkDirectLoad is called when the sink or the source resumes a load. A user who has stopped a first load may well have emptied

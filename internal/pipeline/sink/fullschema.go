@@ -17,7 +17,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
-// fullSchema gives a table the indexes and constraints of its source, if the target is a [replica.Furnisher].
+// fullSchema gives a table the indexes and constraints of its source, if the target is a [replica.SchemaReconciler].
 type fullSchema struct {
 	*setup
 	catalog      *catalog
@@ -49,15 +49,15 @@ func (sc *schemaChanger) checkSchemaOption() {
 // relax has the target drop the constraints that have refused a row, so that the table gets past that row. It is called when a
 // table is opened, as after such a refusal.
 func (fs *fullSchema) relax(ctx context.Context) error {
-	furnisher := fs.target.Furnisher
-	if furnisher == nil || fs.table.encoder == nil || !fs.table.encoder.IsFull || fs.table.found.IsRelaxed {
+	reconciler := fs.target.SchemaReconciler
+	if reconciler == nil || fs.table.encoder == nil || !fs.table.encoder.IsFull || fs.table.found.IsRelaxed {
 		return nil
 	}
 
 	var removed []tablestream.Omission
 	ctx = fs.transactions.withOpen(ctx)
 	err := fs.calls.overlap(ctx, func() (err error) {
-		removed, err = furnisher.Relax(ctx, fs.table.encoder.Table)
+		removed, err = reconciler.Relax(ctx, fs.table.encoder.Table)
 		return err
 	})
 	if len(removed) > 0 {
@@ -69,13 +69,13 @@ func (fs *fullSchema) relax(ctx context.Context) error {
 // release has the target remove what ties the table to others, such as foreign keys. It is called when the source has dropped
 // the table.
 func (fs *fullSchema) release(ctx context.Context, r *streamformat.Record) error {
-	furnisher := fs.target.Furnisher
-	if furnisher == nil || fs.table.encoder == nil || !fs.table.encoder.IsFull || r.MovedTo != "" || fs.table.state.IsDropped {
+	reconciler := fs.target.SchemaReconciler
+	if reconciler == nil || fs.table.encoder == nil || !fs.table.encoder.IsFull || r.MovedTo != "" || fs.table.state.IsDropped {
 		return nil
 	}
 
 	fs.task.Status.Clear(replica.CodeSchemaLeftOut, fs.table.subject())
-	return fs.table.interpret(furnisher.Release(fs.transactions.withOpen(ctx), fs.table.encoder.Table))
+	return fs.table.interpret(reconciler.Release(fs.transactions.withOpen(ctx), fs.table.encoder.Table))
 }
 
 // withStructure notes the structure of a load's first record in the new shape, and returns a call that passes it to the target.
@@ -103,8 +103,8 @@ func (fs *fullSchema) awaitsStructure(r *streamformat.Record) bool {
 
 // takeStructure applies the indexes and constraints that a Describe record lists. The table must already have the record's columns.
 func (fs *fullSchema) takeStructure(ctx context.Context, r *streamformat.Record) error {
-	furnisher := fs.target.Furnisher
-	if len(r.Data) == 0 || furnisher == nil || !furnisher.WantsFullSchema() || fs.table.encoder == nil || !fs.table.encoder.IsFull {
+	reconciler := fs.target.SchemaReconciler
+	if len(r.Data) == 0 || reconciler == nil || !reconciler.WantsFullSchema() || fs.table.encoder == nil || !fs.table.encoder.IsFull {
 		return nil
 	}
 
@@ -119,7 +119,7 @@ func (fs *fullSchema) takeStructure(ctx context.Context, r *streamformat.Record)
 	}
 
 	if structure.IsAhead || s.Phase() != follow.Streaming {
-		prepare := func() error { return furnisher.PrepareTypes(ctx, fs.table.encoder.Table, structure) }
+		prepare := func() error { return reconciler.PrepareTypes(ctx, fs.table.encoder.Table, structure) }
 		return fs.table.interpret(fs.calls.overlap(ctx, prepare))
 	}
 	if err := fs.writer.flushRows(ctx); err != nil || s.NeedsLoad {
@@ -129,11 +129,11 @@ func (fs *fullSchema) takeStructure(ctx context.Context, r *streamformat.Record)
 		s.NeedLoad("the table has other generated columns or partitions")
 		return nil
 	}
-	return fs.writer.unlessLoadIsNeeded(fs.applyStructure(ctx, furnisher, structure, digest))
+	return fs.writer.unlessLoadIsNeeded(fs.applyStructure(ctx, reconciler, structure, digest))
 }
 
 func (fs *fullSchema) applyStructure(
-	ctx context.Context, f replica.Furnisher, structure *tablestream.Structure, digest [sha256.Size]byte,
+	ctx context.Context, f replica.SchemaReconciler, structure *tablestream.Structure, digest [sha256.Size]byte,
 ) error {
 	// The pause before a retry is this multiple of the attempt's duration. Otherwise a large index or a validation that keeps
 	// failing would leave no time for the table's changes.
@@ -142,17 +142,17 @@ func (fs *fullSchema) applyStructure(
 		return err
 	}
 
-	call := &replica.Call{Kind: replica.CallFurnish}
+	call := &replica.Call{Kind: replica.CallReconcile}
 	began, step := time.Now(), replica.Step{Table: fs.table.encoder.Table, From: fs.table.encoder.Table, Structure: structure}
-	furnish := fs.table.asLongStep(func(ctx context.Context, s *replica.Step) (err error) {
-		call.Furnishing, err = f.Furnish(ctx, s)
+	reconcile := fs.table.asLongStep(func(ctx context.Context, s *replica.Step) (err error) {
+		call.Reconciliation, err = f.Reconcile(ctx, s)
 		return err
 	})
-	if err := fs.table.store(ctx, fs.table.state, step, fs.calls.grouped(call, furnish)); err != nil {
+	if err := fs.table.store(ctx, fs.table.state, step, fs.calls.grouped(call, reconcile)); err != nil {
 		return err
 	}
 
-	result := call.Furnishing
+	result := call.Reconciliation
 	fs.applied = appliedStructure{digest: digest, shape: fs.table.state.Live, report: fs.applied.report}
 	if took := time.Since(began); len(result.Refused) > 0 || result.HasWaiting && took > time.Second {
 		fs.applied.retryAt = time.Now().Add(idleFactor * took)

@@ -290,7 +290,7 @@ func (t *tableReplica) settlePrepared(ctx context.Context, d *tablestream.Defini
 
 		t.table.noteClearVersions(t.table.state.Live == nil)
 		isSent := slices.ContainsFunc(d.Columns, func(c tablestream.Column) bool { return becomesIt(c.Name) })
-		if hidden[at].How == tablestream.Excluded && !isSent && t.target.ColumnEmptier != nil {
+		if hidden[at].How == tablestream.Excluded && !isSent && t.target.InPlaceAdopter != nil {
 			if err := t.emptyIfChosen(ctx, hidden[at], column); err != nil {
 				return err
 			}
@@ -300,7 +300,7 @@ func (t *tableReplica) settlePrepared(ctx context.Context, d *tablestream.Defini
 }
 
 func (t *tableReplica) emptyIfChosen(ctx context.Context, h tablestream.HiddenColumn, column string) error {
-	emptier, name, hasValues := t.target.ColumnEmptier, t.table.name, false
+	emptier, name, hasValues := t.target.InPlaceAdopter, t.table.name, false
 	err := t.table.inBackground(ctx, func(ctx context.Context) (err error) {
 		hasValues, err = emptier.HasValues(ctx, name, column)
 		return err

@@ -432,8 +432,8 @@ func (pl *planner) planAttachment(
 
 // planStructure adds to the plan of a table the types of its full schema, and what the target would leave out of that.
 func (pl *planner) planStructure(ctx context.Context, p *plans.PlannedReplica, stream plans.PlannedStream) error {
-	furnisher := pl.target.Furnisher
-	if stream.Structure == nil || furnisher == nil || !furnisher.WantsFullSchema() {
+	reconciler := pl.target.SchemaReconciler
+	if stream.Structure == nil || reconciler == nil || !reconciler.WantsFullSchema() {
 		return nil
 	}
 	t, err := pl.catalog.find(ctx, stream.Topic, stream.Definition)
@@ -468,7 +468,7 @@ func (pl *planner) planStructure(ctx context.Context, p *plans.PlannedReplica, s
 		return err
 	}
 
-	types, omitted := furnisher.PlanStructure(l.Table, &structure)
+	types, omitted := reconciler.PlanStructure(l.Table, &structure)
 	p.LeftOut = append(structure.Omissions, omitted...)
 	for i, c := range l.Columns {
 		at := slices.IndexFunc(p.Columns, func(planned plans.ReplicaColumn) bool { return planned.Source == c.Source })

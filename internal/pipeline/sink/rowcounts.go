@@ -60,15 +60,15 @@ func (c *caller) isEmpty(ctx context.Context, t *replica.Table) bool {
 	}
 
 	r := &emptinessRequest{table: t}
-	if c.target.EmptyFinder == nil {
+	if c.target.Grouper == nil {
 		return check([]*emptinessRequest{r}) == nil && r.isEmpty
 	}
 	return c.emptiness.Join(c.waves, r, check) == nil && r.isEmpty
 }
 
-// findEmpty answers some requests. Without an EmptyFinder, there must be only one.
+// findEmpty answers some requests. Without a Grouper, there must be only one.
 func (c *caller) findEmpty(ctx context.Context, requests []*emptinessRequest) error {
-	if c.target.EmptyFinder == nil {
+	if c.target.Grouper == nil {
 		hasRows, err := c.target.RowCounter.HasRows(ctx, requests[0].table, 1)
 		requests[0].isEmpty = !hasRows
 		return err
@@ -78,7 +78,7 @@ func (c *caller) findEmpty(ctx context.Context, requests []*emptinessRequest) er
 	for i, r := range requests {
 		tables[i] = r.table
 	}
-	areEmpty, err := c.target.EmptyFinder.FindEmpty(ctx, tables)
+	areEmpty, err := c.target.Grouper.FindEmpty(ctx, tables)
 	for i, isEmpty := range areEmpty {
 		requests[i].isEmpty = isEmpty
 	}

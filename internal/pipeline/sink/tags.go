@@ -81,8 +81,8 @@ func (s tagSession) set(ctx context.Context, r tags.Request) (tags.Tables, error
 		return false, err
 	})
 
-	if warner := s.target.TagWarner; warner != nil && err == nil && len(names) > 0 {
-		result.Warning, err = warner.TagWarning(ctx, names[0])
+	if err == nil && len(names) > 0 {
+		result.Warning, err = s.target.Tagger.TagWarning(ctx, names[0])
 	}
 	return result, err
 }

@@ -21,8 +21,8 @@ import (
 // are deleted with [replica.DeleteEqual].
 
 // attacher returns the target if it is attaching tables, and otherwise nil.
-func (c *catalog) attacher() replica.Attacher {
-	if a := c.target.Attacher; a != nil && a.IsAttaching() && c.cfg.Mode == replica.Mirror {
+func (c *catalog) attacher() replica.FallbackTarget {
+	if a := c.target.FallbackTarget; a != nil && a.IsAttaching() && c.cfg.Mode == replica.Mirror {
 		return a
 	}
 	return nil

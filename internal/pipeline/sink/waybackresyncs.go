@@ -161,7 +161,7 @@ func (ld *loader) leaveSwapToCommit(ctx context.Context) error {
 	next := ld.table.state
 	next.PostponeSwap("")
 
-	switch preparer := ld.target.SwapPreparer; {
+	switch preparer := ld.target.FallbackTarget; {
 	case ld.table.state.IsHeld():
 		return nil
 	case preparer != nil:
@@ -198,7 +198,7 @@ func (x *transactions) swapStaged(ctx context.Context) (failed *topic, _ error) 
 // endResync is called when the swap of a table is committed.
 func (x *transactions) endResync(ctx context.Context, q *queue, name replica.Name) {
 	x.setStage(q, noResync)
-	if preparer := x.target.SwapPreparer; preparer != nil {
+	if preparer := x.target.FallbackTarget; preparer != nil {
 		if err := preparer.CleanUpSwap(ctx, name); err != nil {
 			x.task.Host.Log().Warn("a staging table stays until the next resync or cutover", "table", name.String(), "error", err)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/connectors/clickhouse/internal/server"
 )
 
-// LostColumns implements abilities.OwnColumnChecker. A loaded row has the default of each own column, so only other values are lost.
+// LostColumns implements [replica.OwnColumnChecker]. A loaded row has the default of each own column, so only other values are lost.
 // A column that the server computes gets its values again.
 func (t *Target) LostColumns(ctx context.Context, s *replica.Step) (lost []string, _ error) {
 	if err := t.checkOwnObjects(ctx, s); err != nil {

@@ -37,7 +37,7 @@ func (t *Target) CheckColumns(ctx context.Context, of *replica.Table, columns []
 	return nil
 }
 
-// NoteDetails implements [replica.DetailKeeper]. Arrays, maps and structs are stored as JSON.
+// NoteDetails implements [replica.Scanner]. Arrays, maps and structs are stored as JSON.
 func (t *Target) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
 	for i, c := range columns {
 		kept := table.KeepsAllButSpaces
@@ -135,7 +135,7 @@ func (t *Target) Find(ctx context.Context, of *replica.Table, wanted map[string]
 	return found, nil
 }
 
-// HasRows implements abilities.RowCounter. Deleted and replaced rows count too, until the server has merged them.
+// HasRows implements [replica.RowCounter]. Deleted and replaced rows count too, until the server has merged them.
 func (t *Target) HasRows(ctx context.Context, of *replica.Table, count int64) (bool, error) {
 	return t.client.Search(ctx, fmt.Sprintf("FROM %s HAVING count() >= %d", t.client.Table(nameOf(of)), count))
 }

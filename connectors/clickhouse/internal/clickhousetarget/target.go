@@ -32,6 +32,18 @@ type Target struct {
 	arrangements sync.Map // by the names of tables
 }
 
+// The engine finds these interfaces at run time, so it would silently do without one whose methods no longer match.
+var _ interface {
+	replica.Loader
+	replica.Scanner
+	replica.Auditor
+	replica.Adopter
+	replica.OwnColumnChecker
+	replica.RowCounter
+	replica.Remover
+	replica.Purger
+} = (*Target)(nil)
+
 // New returns a target, which closes the client with itself.
 func New(client *server.Client, layouts *replica.Layouts) *Target {
 	return &Target{client: client, layouts: layouts, bodies: sync.Pool{New: func() any { return new([]byte) }}}

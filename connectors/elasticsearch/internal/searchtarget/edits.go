@@ -37,8 +37,6 @@ var dynamicSettings = []string{
 	"mapping.field_name_length.limit",
 }
 
-var _ replica.Rebuilder = (*Target)(nil)
-
 // PlanAlter implements [replica.Rebuilder].
 func (*Target) PlanAlter(s *replica.Step) (p replica.AlterPlan) {
 	if p.WhyRebuilt = whyRebuilt(s); p.WhyRebuilt != "" {

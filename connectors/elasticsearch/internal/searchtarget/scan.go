@@ -49,7 +49,7 @@ func (t *Target) CheckColumns(ctx context.Context, of *replica.Table, columns []
 	return nil
 }
 
-// NoteDetails implements [replica.DetailKeeper].
+// NoteDetails implements [replica.Scanner].
 func (t *Target) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
 	for i, c := range columns {
 		columns[i].Type = c.Type.WithDetails(keptDetails(c.Type))

@@ -36,6 +36,19 @@ type Target struct {
 	fences   sync.Map // of fence, by the name of a table
 }
 
+// The engine finds these interfaces at run time, so it would silently do without one whose methods no longer match.
+var _ interface {
+	replica.Loader
+	replica.Scanner
+	replica.ScopeScanner
+	replica.RangeScanner
+	replica.Customizer
+	replica.Rebuilder
+	replica.Adopter
+	replica.RowCounter
+	replica.Remover
+} = (*Target)(nil)
+
 // New returns a target, which closes the client with itself.
 func New(client *cluster.Client, options Options) *Target {
 	return &Target{client: client, options: options}

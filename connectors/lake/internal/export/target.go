@@ -30,6 +30,14 @@ type Target struct {
 	Version  string // of the connector, which Parquet files name
 }
 
+// The engine finds these interfaces at run time, so it would silently do without one whose methods no longer match.
+var _ interface {
+	replica.Loader
+	replica.RangeCommitter
+	replica.CaseFolder
+	replica.OriginalKeeper
+} = (*Target)(nil)
+
 // Traits asks for large batches, since each becomes a row group.
 func (*Target) Traits() replica.Traits {
 	const maxNameBytes = 255

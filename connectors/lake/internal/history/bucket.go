@@ -32,6 +32,11 @@ type BucketTarget struct {
 	published sync.Map
 }
 
+var _ interface {
+	replica.Loader
+	replica.RangeCommitter
+} = (*BucketTarget)(nil)
+
 // NewInBucket returns the target for the location of a connection.
 func NewInBucket(bucket *buckets.Connection, o Options) *BucketTarget {
 	return &BucketTarget{format: format{o}, bucket: bucket}

@@ -16,6 +16,13 @@ type Target struct {
 	root string
 }
 
+// The engine finds these interfaces at run time, so it would silently do without one whose methods no longer match.
+var _ interface {
+	replica.Loader
+	replica.RangeCommitter
+	replica.Spooler
+} = (*Target)(nil)
+
 // New returns the target for a folder.
 func New(root string, o Options) *Target { return &Target{format{o}, root} }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/sql/internal/batches"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/store"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 )
 
 // appender is the target of penstock copy with --append or --upsert. Each table that the engine creates in it is a staging
@@ -23,6 +24,17 @@ type appender struct {
 	target *Target
 }
 
+var _ interface {
+	replica.Loader
+	replica.Indexer
+	replica.CaseFolder
+	replica.OriginalKeeper
+	replica.DatabaseIdentifier
+	replica.CutoverTarget
+	abilities.Appender
+	abilities.ColumnMatcher
+} = (*appender)(nil)
+
 // unchanged has the methods of a [Target] that do not depend on where the rows are.
 type unchanged interface {
 	replica.CaseFolder
@@ -34,13 +46,6 @@ type unchanged interface {
 
 	Close(context.Context) error
 }
-
-var _ interface {
-	replica.Loader
-	replica.Indexer
-	replica.Finisher
-	replica.OriginalKeeper
-} = (*appender)(nil)
 
 func newAppender(r *Target, methods unchanged) *appender { return &appender{methods, r} }
 
@@ -155,6 +160,11 @@ func (*appender) Validate(context.Context, []*replica.Table) ([]tablescan.Schema
 
 // AddDeferred has nothing to add, for the same reason.
 func (*appender) AddDeferred(context.Context, []*replica.Table) ([]tablescan.SchemaGap, error) {
+	return nil, nil
+}
+
+// Tidy leaves the user's tables alone.
+func (*appender) Tidy(context.Context, replica.OwnTables) ([]tablescan.SchemaGap, error) {
 	return nil, nil
 }
 

@@ -51,7 +51,7 @@ func newFamily(t *testing.T, db *database, turnsOffKeys bool) family {
 		}
 		must(t, f.target.Create(t.Context(), step(1)))
 		db.MustExec(fmt.Sprintf("INSERT INTO %s VALUES (1, 7)", s.Table))
-		_, err := f.target.Furnish(t.Context(), step(2))
+		_, err := f.target.Reconcile(t.Context(), step(2))
 		must(t, err)
 		created.Source = s.Table
 		f.tables = append(f.tables, created)

@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/store"
 )
 
-// HandOver implements [replica.Finisher].
+// HandOver implements [replica.CutoverTarget].
 func (r *Target) HandOver(ctx context.Context, tables []*replica.Table) error {
 	if r.IsCopy {
 		return r.EndCopy(ctx, tables)

@@ -8,7 +8,7 @@ import (
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/store"
 )
 
-// LostColumns implements abilities.OwnColumnChecker. A table with past rows is loaded in place, by upserts of the source's columns.
+// LostColumns implements [replica.OwnColumnChecker]. A table with past rows is loaded in place, by upserts of the source's columns.
 func (r *Target) LostColumns(ctx context.Context, s *replica.Step) (lost []string, _ error) {
 	if s.Table.IsPrepared || store.KeepsPastRows(s.Table) || r.KeepsOwnColumns(s) {
 		return nil, nil

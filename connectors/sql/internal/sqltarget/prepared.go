@@ -34,7 +34,7 @@ func (r *Target) Survey(ctx context.Context, name replica.Name) (found replica.S
 	return found, r.Explain(err)
 }
 
-// CheckPrepared implements abilities.PreparedChecker. A load keeps the values of the user's own columns.
+// CheckPrepared implements [replica.PreparedChecker]. A load keeps the values of the user's own columns.
 func (r *Target) CheckPrepared(ctx context.Context, t *replica.Table) (emptied []string, _ error) {
 	return nil, r.Explain(r.InTransaction(ctx, func(tx *batches.Transaction) error {
 		_, err := r.fit(ctx, tx, &replica.Step{Table: t})
@@ -42,20 +42,20 @@ func (r *Target) CheckPrepared(ctx context.Context, t *replica.Table) (emptied [
 	}))
 }
 
-// HasValues implements abilities.ColumnEmptier.
+// HasValues implements [replica.InPlaceAdopter].
 func (r *Target) HasValues(ctx context.Context, name replica.Name, column string) (bool, error) {
 	hasValues, err := sqldb.HasRows(ctx, r.DB, "FROM "+r.QuoteTable(r.SQLName(name))+" WHERE "+r.Quote(column)+" IS NOT NULL")
 	return hasValues, r.Explain(err)
 }
 
-// EmptyColumn implements abilities.ColumnEmptier.
+// EmptyColumn implements [replica.InPlaceAdopter].
 func (r *Target) EmptyColumn(ctx context.Context, name replica.Name, column string) error {
 	_, err := r.DB.ExecContext(ctx,
 		fmt.Sprintf("UPDATE %s SET %s = NULL WHERE %[2]s IS NOT NULL", r.QuoteTable(r.SQLName(name)), r.Quote(column)))
 	return r.Explain(err)
 }
 
-// BeginDirectLoad implements abilities.DirectLoader.
+// BeginDirectLoad implements [replica.InPlaceAdopter].
 func (r *Target) BeginDirectLoad(ctx context.Context, s *replica.Step) error {
 	if err := r.ReadServer(ctx); err != nil {
 		return err

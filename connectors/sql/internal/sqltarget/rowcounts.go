@@ -9,13 +9,13 @@ import (
 	"github.com/penstockio/penstock/connectors/sql/internal/sqldb"
 )
 
-// HasRows implements abilities.RowCounter.
+// HasRows implements [replica.RowCounter].
 func (r *Target) HasRows(ctx context.Context, t *replica.Table, count int64) (bool, error) {
 	found, err := sqldb.List(ctx, r.DB, fmt.Sprintf("SELECT 'found' FROM %s LIMIT 1 OFFSET %d", r.Quoted(t), count-1))
 	return len(found) > 0, r.Explain(err)
 }
 
-// FindEmpty implements abilities.EmptyFinder.
+// FindEmpty implements [replica.Grouper].
 func (r *Target) FindEmpty(ctx context.Context, tables []*replica.Table) (areEmpty []bool, _ error) {
 	var checks []string
 	for _, t := range tables {

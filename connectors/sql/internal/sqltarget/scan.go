@@ -26,7 +26,7 @@ func (r *Target) CheckColumns(ctx context.Context, t *replica.Table, columns []r
 	return r.CompareColumns(description, t, columns)
 }
 
-// NoteDetails implements [replica.DetailKeeper].
+// NoteDetails implements [replica.Scanner].
 func (r *Target) NoteDetails(ctx context.Context, t *replica.Table, columns []replica.Column) error {
 	mayHaveDetails := func(c replica.Column) bool { return c.Type.HasDetails() }
 	if !store.HasChosenTypes(t) && !slices.ContainsFunc(columns, mayHaveDetails) {
@@ -172,7 +172,7 @@ func (r *Target) ScanScope(
 	return r.scan(ctx, t, columns, rowChoice{func([]replica.Column) string { return where }, isKeyRange}, emit)
 }
 
-// WhyNotCompared implements abilities.ComparisonChecker. It returns the error of [replica.Misfit] for a prepared table that does not fit.
+// WhyNotCompared implements [replica.ComparisonChecker]. It returns the error of [replica.Misfit] for a prepared table that does not fit.
 func (r *Target) WhyNotCompared(ctx context.Context, t *replica.Table) (why string, _ error) {
 	var described *catalog.Table
 	var hasUniqueIndex, hasLinks bool

@@ -568,10 +568,10 @@ func (s *script) sourceDialect() string {
 	return tablestream.MySQL
 }
 
-func (s *script) furnish(t *replica.Table, structure *tablestream.Structure) {
+func (s *script) reconcile(t *replica.Table, structure *tablestream.Structure) {
 	step := s.step(t)
 	step.Structure = structure
-	result, err := s.target.Furnish(s.ctx, step)
+	result, err := s.target.Reconcile(s.ctx, step)
 	s.report("furnish "+t.Name.Table, len(result.Omitted), len(result.Refused), result.HasWaiting, err)
 }
 
@@ -581,7 +581,7 @@ func (s *script) createFull(t *replica.Table, structure *tablestream.Structure) 
 	step.Structure = structure
 	s.do("create "+t.Name.Table, s.target.Create(s.ctx, step))
 	s.do("append", s.write(t, s.batch(replica.Append, t.Columns, 1, 2)))
-	s.furnish(t, structure)
+	s.reconcile(t, structure)
 }
 
 func (s *script) fullSchema() {
@@ -617,7 +617,7 @@ func (s *script) fullSchema() {
 	ofParents.Types[0].Labels, ofParents.Types[2].SQL = []string{"glad", "sad"}, "(a integer, b text)"
 	s.stage(parents, ofParents, 1, 2)
 	s.do("swap", s.target.Swap(s.ctx, s.change(parents, parents)))
-	s.furnish(parents, ofParents)
+	s.reconcile(parents, ofParents)
 	s.scan(parents, nil)
 
 	altered := *parents
@@ -632,7 +632,7 @@ func (s *script) fullSchema() {
 	s.report("tidy", all(s.target.Tidy(s.ctx, own))...)
 	s.do("set the sequences", s.target.SetSequences(s.ctx, []*replica.Table{parents},
 		[]tablescan.Sequence{{Table: parents.Source, Column: "id", Next: "50"}}))
-	s.do("release", s.target.Furnisher.Release(s.ctx, parents))
+	s.do("release", s.target.SchemaReconciler.Release(s.ctx, parents))
 	s.cutOver(children)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/dialect"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/rowwriter"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/store"
+	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 )
 
 // Config has the settings of the connector that concern replicas.
@@ -26,32 +27,45 @@ type Target struct {
 	*store.Transactor
 	*cutover.Finisher
 	*rowwriter.Writer
-	replica.Furnisher // the methods of Full that the engine calls
+	replica.SchemaReconciler // the methods of Full that the engine calls
 	dialect.Direct
 
 	upsertKey []string
 	swapping  sync.Mutex // held by the swaps of a one-off copy
 }
 
-// Package replica finds these interfaces by type assertions. Those would fail silently if two embedded parts had the
-// same method.
+// The engine finds these interfaces at run time. It would silently do without one whose methods no longer match, or of which two
+// embedded parts have a method.
 var _ interface {
 	replica.Loader
+	replica.Indexer
 	replica.Spooler
+	replica.HashIndexer
 	replica.Grouper
 	replica.Transactor
-	replica.Furnisher
-	replica.Finisher
-	replica.CutoverMarker
+	replica.Scanner
+	replica.ScopeScanner
+	replica.RangeScanner
+	replica.ComparisonChecker
 	replica.CaseFolder
-	replica.Identifier
-	replica.Replacer
-	replica.Indexer
 	replica.Converter
 	replica.Customizer
-	replica.Auditor
 	replica.OriginalKeeper
-	replica.Attacher
+	replica.Auditor
+	replica.SchemaReconciler
+	replica.Adopter
+	replica.PreparedChecker
+	replica.InPlaceAdopter
+	replica.Replacer
+	replica.OwnColumnChecker
+	replica.RowCounter
+	replica.Identifier
+	replica.DatabaseIdentifier
+	replica.CutoverTarget
+	replica.CutoverMarker
+	replica.FallbackTarget
+	abilities.ColumnMatcher
+	abilities.ObjectKeeper
 } = (*Target)(nil)
 
 // New returns a target. It does not connect yet.
@@ -71,13 +85,13 @@ func New(cfg Config) (*Target, error) {
 	}
 
 	return &Target{
-		Store:      s,
-		Transactor: &store.Transactor{Store: s},
-		Finisher:   cutover.NewFinisher(s, w.Full),
-		Writer:     w,
-		Furnisher:  w.Full,
-		Direct:     s.Dialect,
-		upsertKey:  cfg.UpsertKey,
+		Store:            s,
+		Transactor:       &store.Transactor{Store: s},
+		Finisher:         cutover.NewFinisher(s, w.Full),
+		Writer:           w,
+		SchemaReconciler: w.Full,
+		Direct:           s.Dialect,
+		upsertKey:        cfg.UpsertKey,
 	}, nil
 }
 
@@ -177,6 +191,12 @@ func (r *Target) InspectGroup(ctx context.Context, names []replica.Name) ([]repl
 // sessionTarget is the target of a session, which only works on tables that a task has created.
 type sessionTarget struct{ *Target }
 
+var _ interface {
+	replica.Grouper
+	replica.Remover
+	replica.CutoverMarker
+} = (*sessionTarget)(nil)
+
 // Inspect does not connect to a file of SQLite that is missing, since that would create it.
 func (t sessionTarget) Inspect(ctx context.Context, name replica.Name) (bool, replica.State, error) {
 	if t.DB.IsMissingFile() {
@@ -200,8 +220,6 @@ func (t sessionTarget) FindCutoverMark(ctx context.Context, name replica.Name) (
 	}
 	return t.Target.FindCutoverMark(ctx, name)
 }
-
-var _ replica.Remover = sessionTarget{}
 
 // RemoveRows implements [replica.Remover]. The task could write a removed key again between the recheck and the delete.
 // Each write of the task updates the table's state, so a lock on that state keeps the task out meanwhile.

@@ -12,10 +12,10 @@ import (
 	"github.com/penstockio/penstock/connectors/sql/internal/sqldb"
 )
 
-// IsAttaching implements [replica.Attacher].
+// IsAttaching implements [replica.FallbackTarget].
 func (r *Target) IsAttaching() bool { return r.Attaches }
 
-// Attach implements [replica.Attacher].
+// Attach implements [replica.FallbackTarget].
 func (r *Target) Attach(ctx context.Context, s *replica.Step) error {
 	if err := r.Dialect.PrepareNamespaceOnce(ctx, s.Table.Name); err != nil {
 		return err
@@ -33,7 +33,7 @@ func (r *Target) Attach(ctx context.Context, s *replica.Step) error {
 	})
 }
 
-// CheckFallback implements [replica.Attacher].
+// CheckFallback implements [replica.FallbackTarget].
 func (r *Target) CheckFallback(ctx context.Context, t *replica.Table) error {
 	var obstacles []string
 	err := r.InTransaction(ctx, func(tx *batches.Transaction) (err error) {

@@ -22,7 +22,7 @@ func (t *Target) Survey(ctx context.Context, name replica.Name) (replica.Survey,
 	return targetrows.Survey(loaded.Schema().Fields(), loaded.Head() != nil), nil
 }
 
-// CheckPrepared implements abilities.PreparedChecker.
+// CheckPrepared implements [replica.PreparedChecker].
 func (t *Target) CheckPrepared(ctx context.Context, of *replica.Table) (emptied []string, _ error) {
 	loaded, err := t.load(ctx, of)
 	if err != nil {
@@ -52,7 +52,7 @@ func checkPrepared(s *replica.Step, t *tables.Table) error {
 	})
 }
 
-// WhyNotCompared implements abilities.ComparisonChecker. A comparison has to see exactly the rows that other engines see.
+// WhyNotCompared implements [replica.ComparisonChecker]. A comparison has to see exactly the rows that other engines see.
 func (t *Target) WhyNotCompared(ctx context.Context, of *replica.Table) (string, error) {
 	loaded, err := t.load(ctx, of)
 	if err != nil {

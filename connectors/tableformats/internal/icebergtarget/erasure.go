@@ -9,8 +9,6 @@ import (
 	"github.com/penstockio/penstock/connectors/tableformats/internal/upkeep"
 )
 
-var _ replica.Rewriter = (*Target)(nil)
-
 func (t *Target) loadSelected(ctx context.Context, s *replica.Selection) (*tables.Table, tables.Selection, error) {
 	loaded, err := t.load(ctx, s.Table)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 // A table can have columns of the user's own, which another engine has added, or which it had when it was adopted. They stay in its
 // schema. The sink's files lack them, so they are null in each row that the sink writes.
 
-// LostColumns implements abilities.OwnColumnChecker.
+// LostColumns implements [replica.OwnColumnChecker].
 func (t *Target) LostColumns(ctx context.Context, s *replica.Step) ([]string, error) {
 	loaded, err := t.load(ctx, s.From)
 	if err != nil {

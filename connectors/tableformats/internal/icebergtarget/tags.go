@@ -7,8 +7,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 )
 
-var _ replica.TagWarner = (*Target)(nil)
-
 // Tags implements [replica.Tagger].
 func (t *Target) Tags(ctx context.Context, table replica.Name) (map[string]string, error) {
 	loaded, err := t.load(ctx, &replica.Table{Name: table})
@@ -35,7 +33,7 @@ func (t *Target) SetTag(ctx context.Context, table replica.Name, tag replica.Tag
 	return loaded.SetTag(ctx, tag)
 }
 
-// TagWarning implements [replica.TagWarner].
+// TagWarning implements [replica.Tagger].
 func (t *Target) TagWarning(ctx context.Context, table replica.Name) (string, error) {
 	loaded, err := t.load(ctx, &replica.Table{Name: table})
 	if err != nil || !loaded.IsManaged() {

@@ -51,6 +51,24 @@ type Target struct {
 	indexes  *keyindex.Store // nil until it is needed
 }
 
+// The engine finds these interfaces at run time, so it would silently do without one whose methods no longer match.
+var _ interface {
+	replica.Loader
+	replica.RangeCommitter
+	replica.Spooler
+	replica.Scanner
+	replica.ScopeScanner
+	replica.RangeScanner
+	replica.ComparisonChecker
+	replica.Adopter
+	replica.PreparedChecker
+	replica.OwnColumnChecker
+	replica.Purger
+	replica.Rewriter
+	replica.Tagger
+	replica.Maintainer
+} = (*Target)(nil)
+
 // New returns the target for a catalog.
 func New(catalog *tables.Catalog, options Options) *Target {
 	const maxInspections = 20_000

@@ -42,7 +42,7 @@ func newTextReader(t *tables.Table, columns []replica.Column) (_ *textReader, er
 	return r, err
 }
 
-// NoteDetails implements [replica.DetailKeeper].
+// NoteDetails implements [replica.Scanner].
 func (t *Target) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
 	for i, c := range columns {
 		columns[i].Type = c.Type.WithDetails(table.KeepsAll)

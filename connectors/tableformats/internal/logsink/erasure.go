@@ -10,8 +10,6 @@ import (
 	"github.com/penstockio/penstock/connectors/tableformats/internal/targetrows"
 )
 
-var _ replica.Rewriter = (*Replicas)(nil)
-
 func (r *Replicas) selectionOf(s *replica.Selection) logtables.Selection {
 	texts := targetrows.NewTexts(s.Columns)
 	selects := func(row rows.Row, isDead bool) bool { return s.Selects(texts.Of(row), isDead) }

@@ -28,6 +28,20 @@ type Replicas struct {
 	Layouts    *replica.Layouts // nil if the format has none
 }
 
+// The engine finds these interfaces at run time, so it would silently do without one whose methods no longer match.
+var _ interface {
+	replica.Loader
+	replica.RangeCommitter
+	replica.Spooler
+	replica.Scanner
+	replica.ScopeScanner
+	replica.Adopter
+	replica.PreparedChecker
+	replica.Purger
+	replica.Rewriter
+	replica.Maintainer
+} = (*Replicas)(nil)
+
 // Close closes the warehouse.
 func (r *Replicas) Close(context.Context) error { return r.Warehouse.Close() }
 
@@ -43,8 +57,6 @@ func (r *Replicas) Traits() replica.Traits {
 		Traffic: r.Warehouse.Traffic,
 	}
 }
-
-var _ replica.Maintainer = (*Replicas)(nil)
 
 // Maintenance implements [replica.Maintainer].
 func (r *Replicas) Maintenance(name replica.Name) (replica.Maintenance, bool) {
@@ -112,7 +124,7 @@ func (r *Replicas) Survey(ctx context.Context, name replica.Name) (replica.Surve
 	return targetrows.Survey(v.Columns, len(v.Files) > 0), nil
 }
 
-// CheckPrepared implements abilities.PreparedChecker.
+// CheckPrepared implements [replica.PreparedChecker].
 func (r *Replicas) CheckPrepared(ctx context.Context, t *replica.Table) (emptied []string, _ error) {
 	v, err := r.table(t.Name).Load(ctx)
 	if err != nil {

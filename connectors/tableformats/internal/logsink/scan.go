@@ -51,7 +51,7 @@ func (r *Replicas) loadWith(ctx context.Context, t *replica.Table, columns []rep
 	return v, nil
 }
 
-// NoteDetails implements [replica.DetailKeeper].
+// NoteDetails implements [replica.Scanner].
 func (r *Replicas) NoteDetails(_ context.Context, _ *replica.Table, columns []replica.Column) error {
 	for i, c := range columns {
 		columns[i].Type = c.Type.WithDetails(table.KeepsAll)

@@ -1,6 +1,7 @@
 package abilities
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -17,6 +18,11 @@ func TestEachOptionalInterfaceHasAField(t *testing.T) {
 		t.Fatalf("found no files of package replica: %v", err)
 	}
 
+	overview, err := os.ReadFile("../../../../connect-api/replica/doc.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	for _, file := range append(files, "abilities.go") {
 		source, err := os.ReadFile(file)
 		if err != nil {
@@ -24,7 +30,10 @@ func TestEachOptionalInterfaceHasAField(t *testing.T) {
 		}
 		for _, match := range declaration.FindAllStringSubmatch(string(source), -1) {
 			if _, hasField := reflect.TypeFor[Target]().FieldByName(match[1]); !hasField && !slices.Contains(notOfTargets, match[1]) {
-				t.Errorf("Target has no field for the interface %s in %s. Add one, and set it in Of", match[1], file)
+				t.Errorf("Target has no field for the interface %s in %s. Add one", match[1], file)
+			}
+			if file != "abilities.go" && !slices.Contains(notOfTargets, match[1]) && !bytes.Contains(overview, []byte(match[1])) {
+				t.Errorf("the comment of package replica does not list the interface %s", match[1])
 			}
 		}
 	}

@@ -152,7 +152,7 @@ func (t *sharedTable) shapeForRebuild(s *state, server string, cause error) (*sh
 		}
 	}
 
-	if stager := t.real.InPlaceStager; stager != nil && stager.StagesInPlace() && !s.KeepsPastRows() {
+	if t.real.Traits().StagesInPlace && !s.KeepsPastRows() {
 		return nil, fmt.Errorf("%w. %s", cause, t.adviseRename())
 	}
 

@@ -11,51 +11,45 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
-// forwarded has the optional interfaces that [Target] passes on. If the real target lacks one, its methods here have no
-// effect, or [Target.Abilities] hides them. The test of this file lists the interfaces that Target declines, and why.
-type forwarded interface {
-	replica.Scanner
-	replica.Adopter
-	replica.CaseFolder
-	replica.Customizer
-	replica.CutoverMarker
-	replica.DatabaseIdentifier
-	replica.DetailKeeper
-	replica.Identifier
-	replica.OriginalKeeper
-	replica.Replacer
-	replica.ScopeScanner
-
-	replica.Converter
-	replica.Indexer
-	replica.Loader
-	replica.Maintainer
-	replica.RangeCommitter
-	abilities.HashIndexer
-}
-
-var _ forwarded = (*Target)(nil)
-
-// Abilities returns what the engine may ask of the parts.
+// Abilities returns what the engine may ask of the parts. They lack each optional interface that is not named here, which is the
+// safe default. Most of those would reach the rows of other servers, decide for a whole table, or write rows without the steps
+// of a part. A copy finishes its tables through [Target.Unwrap], and erasures use [Target.Erasable].
 func (g *Target) Abilities() *abilities.Target {
-	can := abilities.Of(g)
-	if g.real.Converter == nil {
-		can.Converter = nil
+	can := &abilities.Target{
+		Target: g,
+
+		// These do not concern a table, so the real target answers.
+		CaseFolder:         g.real.CaseFolder,
+		Customizer:         g.real.Customizer,
+		DatabaseIdentifier: g.real.DatabaseIdentifier,
+
+		// The methods of these cope with a real target that lacks them.
+		Adopter:        g,
+		CutoverMarker:  g,
+		Identifier:     g,
+		OriginalKeeper: g,
+		Replacer:       g,
+		Scanner:        g,
+		ScopeScanner:   g,
 	}
-	if g.real.HashIndexer == nil {
-		can.HashIndexer = nil
+
+	if g.real.Converter != nil {
+		can.Converter = g
 	}
-	if g.real.Indexer == nil {
-		can.Indexer = nil
+	if g.real.HashIndexer != nil {
+		can.HashIndexer = g
 	}
-	if g.real.Loader == nil {
-		can.Loader = nil
+	if g.real.Indexer != nil {
+		can.Indexer = g
 	}
-	if g.real.Maintainer == nil {
-		can.Maintainer = nil
+	if g.real.Loader != nil {
+		can.Loader = g
 	}
-	if g.real.RangeCommitter == nil {
-		can.RangeCommitter = nil
+	if g.real.Maintainer != nil {
+		can.Maintainer = g
+	}
+	if g.real.RangeCommitter != nil {
+		can.RangeCommitter = g
 	}
 	return can
 }
@@ -84,28 +78,6 @@ func (g *Target) Close(ctx context.Context) error { return g.real.Close(ctx) }
 func (g *Target) Maintenance(name replica.Name) (replica.Maintenance, bool) {
 	name.Table, _ = streamspec.CutPartName(name.Table)
 	return g.real.Maintainer.Maintenance(name)
-}
-
-// FoldsTableNames asks the real target.
-func (g *Target) FoldsTableNames() bool {
-	folder := g.real.CaseFolder
-	return folder != nil && folder.FoldsTableNames()
-}
-
-// Customize asks the real target.
-func (g *Target) Customize(d *tablestream.Definition) []tablestream.Column {
-	if customizer := g.real.Customizer; customizer != nil {
-		return customizer.Customize(d)
-	}
-	return nil
-}
-
-// IdentifyDatabase asks the real target.
-func (g *Target) IdentifyDatabase(ctx context.Context, namespace string) (string, error) {
-	if identifier := g.real.DatabaseIdentifier; identifier != nil {
-		return identifier.IdentifyDatabase(ctx, namespace)
-	}
-	return "", nil
 }
 
 // FindCutoverMark returns the mark of a part's table.

@@ -58,7 +58,7 @@ func (g *Target) NoteNormalForms(ctx context.Context, t *replica.Table, own []re
 
 // NoteDetails asks the real target about the columns that have the same type in the part and in its table.
 func (g *Target) NoteDetails(ctx context.Context, t *replica.Table, own []replica.Column) error {
-	keeper := g.real.DetailKeeper
+	keeper := g.real.Scanner
 	whole, columns, err := g.forScan(t, own)
 	if err != nil || keeper == nil {
 		return err

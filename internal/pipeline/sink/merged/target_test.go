@@ -67,6 +67,8 @@ func (f *fakeTarget) Write(_ context.Context, s *replica.Step, _ []*replica.Batc
 	return err
 }
 
+func (*fakeTarget) NoteDetails(context.Context, *replica.Table, []replica.Column) error { return nil }
+
 func (f *fakeTarget) CheckColumns(_ context.Context, _ *replica.Table, columns []replica.Column) error {
 	if slices.ContainsFunc(columns, func(c replica.Column) bool { return !slices.Contains(f.columns, c.Name) }) {
 		return tablescan.ErrAltered

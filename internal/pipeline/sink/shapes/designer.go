@@ -37,6 +37,6 @@ func (ds *Designer) Customize(d *tablestream.Definition) (*tablestream.Definitio
 
 // WantsFullSchema reports whether new shapes are those of the full schema.
 func (ds *Designer) WantsFullSchema() bool {
-	furnisher := ds.target.Furnisher
-	return furnisher != nil && furnisher.WantsFullSchema()
+	reconciler := ds.target.SchemaReconciler
+	return reconciler != nil && reconciler.WantsFullSchema()
 }

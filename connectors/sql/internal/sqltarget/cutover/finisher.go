@@ -19,7 +19,7 @@ import (
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/wholedb"
 )
 
-// Finisher implements [replica.Finisher] and [replica.CutoverMarker].
+// Finisher implements [replica.CutoverTarget] and [replica.CutoverMarker].
 type Finisher struct {
 	*store.Store
 	*wholedb.Keeper
@@ -33,7 +33,7 @@ func NewFinisher(s *store.Store, full *fullschema.Manager) *Finisher {
 	return f
 }
 
-// ListTables implements [replica.Finisher].
+// ListTables implements [replica.CutoverTarget].
 func (f *Finisher) ListTables(ctx context.Context) (all []replica.Name, _ error) {
 	namespaces, err := f.Dialect.NamespacesWith(ctx, store.OwnPrefix+"tables")
 	if err != nil {
@@ -60,7 +60,7 @@ func (f *Finisher) namesWithStates(ctx context.Context, q sqldb.Querier, namespa
 	return names, err
 }
 
-// Validate implements [replica.Finisher].
+// Validate implements [replica.CutoverTarget].
 func (f *Finisher) Validate(ctx context.Context, tables []*replica.Table) ([]tablescan.SchemaGap, error) {
 	gaps, err := f.full.FinishConstraints(ctx, tables)
 	if err != nil {
@@ -75,17 +75,17 @@ func (f *Finisher) Validate(ctx context.Context, tables []*replica.Table) ([]tab
 	return gaps, nil
 }
 
-// SetSequences implements [replica.Finisher].
+// SetSequences implements [replica.CutoverTarget].
 func (f *Finisher) SetSequences(ctx context.Context, tables []*replica.Table, values []tablescan.Sequence) error {
 	return f.full.SetSequences(ctx, tables, values)
 }
 
-// AddDeferred implements [replica.Finisher].
+// AddDeferred implements [replica.CutoverTarget].
 func (f *Finisher) AddDeferred(ctx context.Context, tables []*replica.Table) ([]tablescan.SchemaGap, error) {
 	return f.full.AddDeferred(ctx, tables)
 }
 
-// HandOver implements [replica.Finisher].
+// HandOver implements [replica.CutoverTarget].
 func (f *Finisher) HandOver(ctx context.Context, tables []*replica.Table) error {
 	if err := f.inEachNamespace(ctx, tables, f.markCutover); err != nil {
 		return fmt.Errorf("marking the tables as the application's: %w", err)
@@ -165,9 +165,9 @@ func (f *Finisher) EndCopy(ctx context.Context, tables []*replica.Table) error {
 	return f.Dialect.Checkpoint(ctx)
 }
 
-var _ replica.Tidier = (*Finisher)(nil)
+var _ replica.CutoverTarget = (*Finisher)(nil)
 
-// Tidy implements [replica.Tidier].
+// Tidy implements [replica.CutoverTarget].
 func (f *Finisher) Tidy(ctx context.Context, tables replica.OwnTables) ([]tablescan.SchemaGap, error) {
 	if !f.HasFullSchema {
 		return nil, nil

@@ -51,15 +51,13 @@ type Direct interface {
 	replica.CaseFolder
 	replica.Customizer
 	replica.DatabaseIdentifier
+	replica.HashIndexer
 	replica.Identifier
 	replica.Spooler
 
 	ColumnName(source string) string
 	ColumnType(c replica.Column) (native string, limits table.Limits)
 	Fidelity() string
-
-	// IndexHashes is described in package abilities.
-	IndexHashes(ctx context.Context, t *replica.Table) error
 
 	// Ping lets a plan measure the round trip to the server.
 	Ping(ctx context.Context) error

@@ -221,7 +221,7 @@ func (r *reconciler) unlinkDependents(ctx context.Context, c ddl.Change) error {
 	return r.unlinkChildren(ctx, columns)
 }
 
-// Release implements [replica.Furnisher].
+// Release implements [replica.SchemaReconciler].
 func (m *Manager) Release(ctx context.Context, t *replica.Table) error {
 	r, err := m.openReconciler(ctx, t)
 	if r == nil {

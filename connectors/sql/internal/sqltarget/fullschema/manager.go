@@ -18,7 +18,7 @@ import (
 	"github.com/penstockio/penstock/connectors/sql/internal/sqltarget/store"
 )
 
-// Manager keeps the full schema of the tables in a store. It implements [replica.Furnisher]. The target calls its other methods
+// Manager keeps the full schema of the tables in a store. It implements [replica.SchemaReconciler]. The target calls its other methods
 // from its own steps, also for tables without the full schema.
 type Manager struct {
 	*store.Store
@@ -30,7 +30,7 @@ type Manager struct {
 // NewManager returns the manager for a store.
 func NewManager(s *store.Store) *Manager { return &Manager{Store: s, violations: newViolations()} }
 
-// WantsFullSchema implements [replica.Furnisher].
+// WantsFullSchema implements [replica.SchemaReconciler].
 func (m *Manager) WantsFullSchema() bool { return m.HasFullSchema }
 
 const schemaRecordVersion = 1
@@ -133,7 +133,7 @@ func (m *Manager) MoveRecord(ctx context.Context, tx *batches.Transaction, from,
 	return m.writeRecord(ctx, tx, to, *record)
 }
 
-// PlanStructure implements [replica.Furnisher].
+// PlanStructure implements [replica.SchemaReconciler].
 func (m *Manager) PlanStructure(t *replica.Table, s *tablestream.Structure) ([]string, []tablestream.Omission) {
 	design := ddl.NewDesign(m.Dialect.SchemaServer(), t, s, nil)
 	types := slices.Clone(design.Types)

@@ -71,9 +71,9 @@ func (m *Manager) newReconciler(ctx context.Context, t *replica.Table) (*reconci
 	return &reconciler{Manager: m, table: t, record: record}, err
 }
 
-// Furnish implements [replica.Furnisher].
-func (m *Manager) Furnish(ctx context.Context, s *replica.Step) (result replica.Furnishing, _ error) {
-	for _, stage := range m.FurnishInStages(s, &result) {
+// Reconcile implements [replica.SchemaReconciler].
+func (m *Manager) Reconcile(ctx context.Context, s *replica.Step) (result replica.Reconciliation, _ error) {
+	for _, stage := range m.ReconcileInStages(s, &result) {
 		if err := stage(ctx); err != nil {
 			return result, err
 		}
@@ -326,9 +326,9 @@ func (m *Manager) TryStatements(ctx context.Context, statements ...string) (caus
 	return store.Attempt(ctx, m.InDDLTransaction, func(tx *batches.Transaction) error { return tx.ExecAll(ctx, statements...) })
 }
 
-// FurnishInStages returns the work of Furnish. A group commits each stage. A table may only look at the other end of a foreign key when it has
+// ReconcileInStages returns the work of Reconcile. A group commits each stage. A table may only look at the other end of a foreign key when it has
 // committed that it is ready itself. And the two ends take turns, so that they do not both create the key.
-func (m *Manager) FurnishInStages(s *replica.Step, result *replica.Furnishing) []lockstep.Job {
+func (m *Manager) ReconcileInStages(s *replica.Step, result *replica.Reconciliation) []lockstep.Job {
 	var reconciled, linked *reconciler
 	var design *ddl.Design
 

@@ -70,7 +70,7 @@ func (m *Manager) UnlessViolation(t *replica.Table, err error) error {
 	return fmt.Errorf("%w: a constraint has refused a row that the source has accepted", replica.ErrPending)
 }
 
-// Relax implements [replica.Furnisher].
+// Relax implements [replica.SchemaReconciler].
 func (m *Manager) Relax(ctx context.Context, t *replica.Table) ([]tablestream.Omission, error) {
 	if err := m.dropHarmfulKeys(ctx, t); err != nil {
 		return nil, err

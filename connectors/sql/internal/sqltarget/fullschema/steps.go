@@ -18,7 +18,7 @@ import (
 
 // This file has what Create, Stage, Alter and Swap do besides their usual work for a table with the full schema.
 
-// PrepareTypes implements [replica.Furnisher].
+// PrepareTypes implements [replica.SchemaReconciler].
 func (m *Manager) PrepareTypes(ctx context.Context, t *replica.Table, s *tablestream.Structure) error {
 	_, err := m.prepareTypes(ctx, t, ddl.NewDesign(m.Dialect.SchemaServer(), t, s, nil), dialect.WidenTypes)
 	return err
@@ -70,7 +70,7 @@ func (m *Manager) CreateFor(ctx context.Context, tx *batches.Transaction, s *rep
 	return m.Dialect.SecureRows(ctx, tx, t)
 }
 
-// CreateAsDesigned creates a table with as much of its design as the server accepts. Furnish reports what it lacks.
+// CreateAsDesigned creates a table with as much of its design as the server accepts. Reconcile reports what it lacks.
 func (m *Manager) CreateAsDesigned(ctx context.Context, tx *batches.Transaction, s *replica.Step, t *replica.Table) error {
 	design := ddl.NewDesign(m.Dialect.SchemaServer(), t, s.Structure, nil)
 	record, err := m.ReadRecord(ctx, tx, t.Name)

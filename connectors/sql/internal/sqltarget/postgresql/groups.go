@@ -74,8 +74,8 @@ func (d *Dialect) stagesOf(call *replica.Call, target replica.Target) []lockstep
 		job = func(ctx context.Context) error { return d.writer.EndRanges(ctx, s, true) }
 	case replica.CallRange:
 		job = func(ctx context.Context) error { return d.writeRangeInGroup(ctx, call) }
-	case replica.CallFurnish:
-		return d.full.FurnishInStages(s, &call.Furnishing)
+	case replica.CallReconcile:
+		return d.full.ReconcileInStages(s, &call.Reconciliation)
 	default:
 		return nil
 	}

@@ -40,7 +40,7 @@ type Design struct {
 	Objects []Object
 	Omitted []tablestream.Omission
 
-	NeedsWarning bool // see replica.Furnishing
+	NeedsWarning bool // see replica.Reconciliation
 
 	// Doubtful has what only works if the user has created something in the target.
 	Doubtful []tablestream.Omission
