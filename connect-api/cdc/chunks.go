@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
@@ -19,18 +20,18 @@ const (
 
 // plannedChunk is a chunk of a consistent snapshot.
 type plannedChunk struct {
-	Chunk
-	job      *Job   // as it was planned; the same pointer for all its chunks
-	table    *Table // see TablePlan
-	scan     Scan
-	watcher  LockWatcher
+	sourcedb.Chunk
+	job      *sourcedb.Job   // as it was planned; the same pointer for all its chunks
+	table    *sourcedb.Table // see TablePlan
+	scan     sourcedb.Scan
+	watcher  sourcedb.LockWatcher
 	boundErr error // why its upper bound is not known
 	rows     int64 // that were passed on
 }
 
 // rowWriter makes the records for the rows of a consistent snapshot.
 type rowWriter interface {
-	addRow(ctx context.Context, c *plannedChunk, t *Table, row *Row) error
+	addRow(ctx context.Context, c *plannedChunk, t *sourcedb.Table, row *sourcedb.Row) error
 
 	// endChunk is called after the last row of each chunk.
 	endChunk(ctx context.Context, c *plannedChunk) error
@@ -111,7 +112,7 @@ type block struct {
 
 // run counts successive rows of a block that have the same table.
 type run struct {
-	table *Table
+	table *sourcedb.Table
 	rows  int
 }
 
@@ -124,7 +125,7 @@ func (b *block) size() int64 {
 }
 
 // keepOriginals copies those of the row that is added next.
-func (b *block) keepOriginals(row *Row) {
+func (b *block) keepOriginals(row *sourcedb.Row) {
 	if b.originals == nil {
 		b.originals = map[int][]byte{}
 	}
@@ -169,13 +170,13 @@ func (p *chunkPipe) fill(ctx context.Context, reader int) {
 // read sends the full blocks of the chunk, and returns the last one. It calls begin at the first row.
 func (p *chunkPipe) read(ctx context.Context, reader int, begin func()) (*block, error) {
 	c, b, hasBegun := p.chunk, freeBlocks.Get().(*block), false
-	emit := func(t *Table, row *Row) error {
+	emit := func(t *sourcedb.Table, row *sourcedb.Row) error {
 		if !hasBegun {
 			hasBegun = true
 			begin()
 		}
-		if len(row.Ends) != len(t.columns) {
-			return fmt.Errorf("the connector has read %d values for %d columns", len(row.Ends), len(t.columns))
+		if len(row.Ends) != len(t.Described) {
+			return fmt.Errorf("the connector has read %d values for %d columns", len(row.Ends), len(t.Described))
 		}
 		if len(b.runs) == 0 || b.runs[len(b.runs)-1].table != t {
 			b.runs = append(b.runs, run{table: t})
@@ -195,7 +196,7 @@ func (p *chunkPipe) read(ctx context.Context, reader int, begin func()) (*block,
 		return p.send(ctx, full)
 	}
 
-	err := c.scan.Read(ctx, Chunk{After: c.After, Last: c.Last, Reader: reader}, emit)
+	err := c.scan.Read(ctx, sourcedb.Chunk{After: c.After, Last: c.Last, Reader: reader}, emit)
 	return b, err
 }
 
@@ -212,8 +213,8 @@ func (p *chunkPipe) drain(ctx context.Context, w rowWriter) error {
 	for b := range p.blocks {
 		data, ends, index := b.data, b.ends, 0
 		for _, r := range b.runs {
-			var row Row
-			columns := len(r.table.columns)
+			var row sourcedb.Row
+			columns := len(r.table.Described)
 
 			for range r.rows {
 				if columns > 0 {

@@ -2,6 +2,7 @@ package cdc
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/format/avroname"
 )
 
@@ -17,7 +18,7 @@ const (
 //
 // A [Row] has the field id of the key, which is a string, then a value of the schema content, and in an update perhaps one of the
 // schema description. Both schemas must be optional. Column filters and masks do not apply, and table streams can't have the table.
-func (s *Settings) NewCollectionTable(id TableID, content, description, source *connectapi.Schema) (*Table, error) {
+func (s *Settings) NewCollectionTable(id sourcedb.TableID, content, description, source *connectapi.Schema) (*sourcedb.Table, error) {
 	topic := s.TopicOf(id)
 	name := avroname.AdjustFull(s.SchemaNames, topic)
 	key, err := connectapi.NewStruct(name+".Key").Field("id", connectapi.StringSchema).Build()
@@ -37,21 +38,21 @@ func (s *Settings) NewCollectionTable(id TableID, content, description, source *
 		return nil, err
 	}
 
-	return &Table{
+	t := &eventTable{
 		Selection:    Selection{ID: id, KeyNames: []string{"id"}, key: []int{idValue}, primaryKey: []int{idValue}, value: []int{contentValue}},
 		name:         id.String(),
-		columns:      []Column{{Name: "id", Schema: connectapi.StringSchema}, {Name: "content", Schema: content}},
-		source:       source,
+		columns:      []sourcedb.Column{{Name: "id", Schema: connectapi.StringSchema}, {Name: "content", Schema: content}},
 		isCollection: true,
 		events:       connectapi.NewRoute(topic, key, envelope),
 		tombstones:   connectapi.NewRoute(topic, key, nil),
 		truncates:    connectapi.NewRoute(topic, nil, envelope),
-	}, nil
+	}
+	return t.describe(source), nil
 }
 
 // appendCollectionEvent appends the envelope of a table from NewCollectionTable.
-func (w *Writer) appendCollectionEvent(dst []byte, c *Change) []byte {
-	appendValue := func(dst []byte, row *Row, i int) []byte {
+func (w *Writer) appendCollectionEvent(dst []byte, c *sourcedb.Change) []byte {
+	appendValue := func(dst []byte, row *sourcedb.Row, i int) []byte {
 		if row == nil || i >= len(row.Ends) {
 			return connectapi.AppendNull(dst)
 		}
@@ -64,5 +65,5 @@ func (w *Writer) appendCollectionEvent(dst []byte, c *Change) []byte {
 	dst = append(dst, c.Source...)
 	dst = connectapi.AppendBytes(connectapi.AppendNotNull(dst), []byte{byte(c.Operation)})
 	dst = connectapi.AppendInt(connectapi.AppendNotNull(dst), w.box.Current.Millis)
-	return w.transaction.appendBlock(dst, c.Table.name)
+	return w.transaction.appendBlock(dst, eventsOf(c.Table).name)
 }

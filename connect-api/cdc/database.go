@@ -6,7 +6,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // Database is what a source supplies to its [Driver]. It may also be a [Recoverer], an [Executor] and a [JobObserver].
@@ -18,31 +18,20 @@ type Database interface {
 	Disconnect()
 
 	// Classify returns the kind of an error, which decides whether the driver retries.
-	Classify(err error) Failure
+	Classify(err error) sourcedb.Failure
 
 	Catalog
 	Snapshots
 	Log
 }
 
-// Failure is a kind of error.
-type Failure int
-
-// These are the kinds of errors. For all but Fatal, the driver connects again with exponential backoff.
-const (
-	Fatal     Failure = iota // the task fails, or only the snapshot that a signal has asked for
-	Transient                // retried up to Options.MaxRetries times in a row
-	Unclear                  // retried once, since the checks of a new connection may find the cause
-	Outdated                 // always retried, such as when a table was altered during a snapshot
-)
-
 // Catalog lists the tables of a database. A table may be any collection of rows or documents.
 type Catalog interface {
 	// Tables returns the captured tables, which are those that a signal may name. See [Settings.Captures].
-	Tables() ([]TableID, error)
+	Tables() ([]sourcedb.TableID, error)
 
 	// EstimateRows returns about how many rows a table has, or 0 if that is not known.
-	EstimateRows(table TableID) (int64, error)
+	EstimateRows(table sourcedb.TableID) (int64, error)
 }
 
 // Snapshots opens consistent snapshots.
@@ -57,7 +46,7 @@ type Snapshots interface {
 
 	// SnapshotSource returns the encoded source block for rows that a snapshot of either kind sends now. mark is the value
 	// of its field snapshot.
-	SnapshotSource(table TableID, mark string) []byte
+	SnapshotSource(table sourcedb.TableID, mark string) []byte
 }
 
 // Snapshot shows the tables as they are at the task's position.
@@ -76,39 +65,20 @@ type Plan struct {
 
 // TablePlan describes how one job is done.
 type TablePlan struct {
-	Scan      Scan
-	Order     string // see [Job.UseOrder]
-	ChunkRows int    // should make about ChunkBytes
-	Table     *Table // for the truncation of a job that replaces the table; without it, such a job fails
+	Scan      sourcedb.Scan
+	Order     string          // see [sourcedb.Job.UseOrder]
+	ChunkRows int             // should make about ChunkBytes
+	Table     *sourcedb.Table // for the truncation of a job that replaces the table; without it, such a job fails
 
 	// HasIntegerKey is true if each bound is one unique integer, in decimal digits. The driver then computes most bounds
 	// instead of having the database count rows, so chunks may have fewer than ChunkRows.
 	HasIntegerKey bool
 
-	watcher LockWatcher // nil unless the chunks give way to other sessions
+	watcher sourcedb.LockWatcher // nil unless the chunks give way to other sessions
 }
 
 // ChunkBytes is the size that the chunks of a consistent snapshot should have.
 const ChunkBytes = 8 << 20
-
-// Scan reads the rows of a job in the order of a key. In a consistent snapshot, NextBound and the readers run at the
-// same time, each in a goroutine of its own.
-type Scan interface {
-	// NextBound returns the key that is about so many rows after within.After. It returns nil if no more rows than that
-	// are left up to within.Last, or if the table can't be divided.
-	NextBound(within Chunk, rows int) (Bound, error)
-
-	// Read calls emit with each row of a chunk, and with the table that describes it. Rows may have different tables, with
-	// the same ID. emit copies the row. Read must return when ctx ends.
-	Read(ctx context.Context, c Chunk, emit func(*Table, *Row) error) error
-}
-
-// Chunk is a range of keys.
-type Chunk struct {
-	After, Last Bound // Last belongs to it, and After does not
-	Reader      int   // which of Plan.Readers reads it, counted from 0
-	Kind        ChunkKind
-}
 
 // Log is the log of changes, and the task's position in it.
 type Log interface {
@@ -151,7 +121,7 @@ type ChunkReader interface {
 	// ReadChunk calls [Window.Fill], in a view of the table that has all transactions which the stream has read. It is
 	// called between two transactions, and must return when ctx ends.
 	//
-	// After a [WaitError] it is called again later. [ErrNoKey] and [ErrTableGone] end the job.
+	// After a [sourcedb.WaitError] it is called again later. [ErrNoKey] and [ErrTableGone] end the job.
 	ReadChunk(ctx context.Context, w *Window) (Fence, error)
 }
 
@@ -164,7 +134,7 @@ type Fence interface {
 	// IsReached reports whether the stream has read all before the fence.
 	IsReached() (bool, error)
 
-	// Pass is called then, before the rows are sent. Its errors mean the same as those of ReadChunk, so a [WaitError]
+	// Pass is called then, before the rows are sent. Its errors mean the same as those of ReadChunk, so a [sourcedb.WaitError]
 	// has the chunk read again.
 	Pass() error
 }
@@ -189,34 +159,19 @@ type Recoverer interface {
 
 // Executor is a [Database] that runs heartbeat.action.query.
 type Executor interface {
-	// Exec runs a statement. If that fails and the connection can still be used, it returns a [WaitError].
+	// Exec runs a statement. If that fails and the connection can still be used, it returns a [sourcedb.WaitError].
 	Exec(statement string) error
 }
 
 // JobObserver is a [Database] that wants to know when a job has sent all its rows.
 type JobObserver interface {
-	JobDone(job Job)
-}
-
-// WaitError postpones a step that can't be done now. The driver keeps streaming, and retries it after the pause.
-type WaitError struct {
-	Reason string // for the task's status; may be empty
-	Pause  time.Duration
-}
-
-func (e *WaitError) Error() string {
-	return e.Reason
-}
-
-// Is lets the pipeline engine recognize the error with [errors.Is].
-func (e *WaitError) Is(target error) bool {
-	return target == tableread.ErrBusy
+	JobDone(job sourcedb.Job)
 }
 
 // JobError is an error in reading one table. If it is fatal, and the job does not belong to the first snapshot, only the
-// job is given up. The driver makes one of each error of a [Scan] or a [ChunkReader].
+// job is given up. The driver makes one of each error of a [sourcedb.Scan] or a [ChunkReader].
 type JobError struct {
-	Job       Job
+	Job       sourcedb.Job
 	Err       error
 	Statement string // that a user can run to fix it, such as a GRANT; may be empty
 }

@@ -5,6 +5,8 @@
 // applies filters and masks, sends offsets, and reports progress and metrics. The source implements [Database]. The
 // package's example is a whole source, for documents without fixed columns.
 //
+// Package sourcedb declares the tables, rows and scans that a source passes to the driver, and the optional interfaces for pipelines.
+//
 // # What a source supplies
 //
 //	Catalog      the captured tables, and their sizes
@@ -25,7 +27,7 @@
 //
 // # The task's loop
 //
-// One goroutine calls the source, which therefore needs no locks. The only exception is the [Scan] of a consistent
+// One goroutine calls the source, which therefore needs no locks. The only exception is the [sourcedb.Scan] of a consistent
 // snapshot. After each Connect, the driver does this:
 //
 //  1. If the task has no offset, it calls FirstSnapshot, and reads the jobs.
@@ -56,31 +58,31 @@
 //
 // # Table streams
 //
-// With replica.enabled the driver sends table streams (package tablestream) in the place of events. A source that can do so
+// With replica.enabled the driver sends table streams (the topics of a pipeline) in the place of events. A source that can do so
 // declares [connectapi.Capabilities.Endpoints] and [ReplicaStateTopic], and checks [Settings.CheckRules] when it is validated. Its
-// database is a [Placer], its streams are [EndFinder]s, and its snapshots are [TableDefiner]s. It tells the [Replicator] this:
+// database is a [sourcedb.Placer], its streams are [sourcedb.EndFinder]s, and its snapshots are [TableDefiner]s. It tells the [Replicator] this:
 //
 //	At                   where in the log each change or statement is
-//	Define, Rename, Drop the [Version] that each table has from there on
+//	Define, Rename, Drop the [sourcedb.Version] that each table has from there on
 //	Doubt, Invalidate    that a definition is not known, or that changes are missing
 //	Rewrite              that a statement has changed rows without logging them
 //	LoseLog              that the log is gone, after AwaitAcceptance if the database looks restored
 //
 // Changes still go to [Writer.AddChange]. The replicator passes all of it on to the pipeline engine, which is package
-// internal/pipeline/source. The engine then runs the loop that reads the stream, and engine.go adapts the
-// database to it.
+// internal/pipeline/source. The engine then runs the loop that reads the stream, and calls the
+// interfaces of package sourcedb.
 //
-// A source that has a [RangeSession] loads its tables in ranges, beside the stream (ranges.go, and package internal/pipeline/load). Otherwise,
-// or if a sink is too old for that, a load is a consistent job whose rows are sent in blocks while the stream waits (loads.go). The
+// A source that has a [sourcedb.RangeSession] loads its tables in ranges, beside the stream. Otherwise,
+// or if a sink does not support that, a load is a consistent job whose rows are sent in blocks while the stream waits (loads.go). The
 // engine alone adds and removes such jobs.
 //
-// If its streams are [TableReader]s, and its task passes on [Driver.OpenScanner], replicas can be verified and repaired
-// (scans.go). It also queues what foreign keys cascade without a trace in the log.
+// If its streams are [sourcedb.TableReader]s, and its task passes on [Driver.OpenScanner], replicas can be verified and repaired.
+// It also queues what foreign keys cascade without a trace in the log.
 //
-// If its database is a [Joiner] too, its tables can be joined into documents (joins.go). It then calls
+// If its database is a [sourcedb.Joiner] too, its tables can be joined into documents. It then calls
 // [Settings.CheckDocuments] when it is validated, and has [Settings.NewPreviewer] for previews.
 //
-// If its database is a [StructureReader], its table streams can have the full schema (structures.go).
+// If its database is a [sourcedb.StructureReader], its table streams can have the full schema.
 //
 // If its database is a [Planner], and its session has [WithPlans], users can see the plan of a pipeline before they start it.
 //
@@ -88,7 +90,7 @@
 //
 // The source decides what a position is, and the driver what else a restart needs: the [Jobs] of snapshots with their
 // progress, and the signals that were handled. [SnapshotState.Encode] puts both into one offset. The driver never looks
-// into a position or a [Bound].
+// into a position or a [sourcedb.Bound].
 //
 // # Invariants
 //

@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -41,7 +42,7 @@ type Options struct {
 	// SendsCommits lets sinks keep transactions whole. The source's [Checkpoint] must then say when a transaction is partial.
 	SendsCommits bool
 
-	// ReadsStructures makes table streams have the full schema of their tables. The database must be a [StructureReader].
+	// ReadsStructures makes table streams have the full schema of their tables. The database must be a [sourcedb.StructureReader].
 	ReadsStructures bool
 
 	// StaleReason is the cause that the status shows for a load after [Replicator.Doubt]. The default blames the binlog or WAL. It
@@ -63,7 +64,7 @@ type Driver struct {
 	signals     *signalHandler
 	incremental incremental
 	timers      timers
-	topics      map[string]TableID // the table that has last begun to use each
+	topics      map[string]sourcedb.TableID // the table that has last begun to use each
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -79,7 +80,7 @@ func NewDriver(host connectapi.SourceContext, s *Settings, db Database, o Option
 		options:  o,
 		state:    o.State,
 		status:   newStatus(host, o.Counters),
-		topics:   map[string]TableID{},
+		topics:   map[string]sourcedb.TableID{},
 		stop:     func() {},
 	}
 	d.out = newWriter(s, o, db)
@@ -182,14 +183,14 @@ func (d *Driver) noteOutage(cause error) {
 // shouldRetry reports whether to connect again after an error. Failures count since the task last made progress.
 func (d *Driver) shouldRetry(err error, earlierFailures int) bool {
 	switch failure := d.db.Classify(err); {
-	case d.signals.hasInterrupted.Swap(false), failure == Outdated:
+	case d.signals.hasInterrupted.Swap(false), failure == sourcedb.Outdated:
 		return true
 	case d.options.MaxRetries >= 0 && earlierFailures >= d.options.MaxRetries:
 		return false
-	case failure == Unclear:
+	case failure == sourcedb.Unclear:
 		return earlierFailures == 0
 	default:
-		return failure == Transient
+		return failure == sourcedb.Transient
 	}
 }
 
@@ -232,13 +233,13 @@ func (d *Driver) connectAndCapture(ctx context.Context) error {
 
 // UseTable warns the user of what is wrong with the keys or the topic of a table. A source calls it before the
 // table's first event.
-func (d *Driver) UseTable(t *Table) {
+func (d *Driver) UseTable(t *sourcedb.Table) {
 	const maxTopics = 100_000
 	if d.settings.IsReplica {
 		return
 	}
 
-	subject := connectapi.Subject{Table: t.name}
+	subject := connectapi.Subject{Table: eventsOf(t).name}
 
 	if d.settings.lacksKeyColumn(t) {
 		d.status.Set(connectapi.Condition{
@@ -246,11 +247,11 @@ func (d *Driver) UseTable(t *Table) {
 			Subject:  subject,
 			Severity: connectapi.SeverityDataLoss,
 			Message: fmt.Sprintf("%s: a table lacks a column of message.key.columns, so different rows may get the same "+
-				"key, which has the columns %q", t.name, t.KeyNames),
+				"key, which has the columns %q", eventsOf(t).name, t.KeyNames),
 		})
 	}
 
-	topic := t.events.Topic
+	topic := eventsOf(t).events.Topic
 	if other, isTaken := d.topics[topic]; isTaken && other != t.ID {
 		const key = "topic.naming.strategy"
 		strategy := d.settings.escapingStrategy()
@@ -259,7 +260,7 @@ func (d *Driver) UseTable(t *Table) {
 			Subject:  subject,
 			Severity: connectapi.SeverityDataLoss,
 			Message: fmt.Sprintf("%s and %s: two tables have the same topic, %s, where rows with equal keys replace each "+
-				"other. Exclude one, or set %s=%s", other, t.name, topic, key, strategy),
+				"other. Exclude one, or set %s=%s", other, eventsOf(t).name, topic, key, strategy),
 			Remedy: connectapi.Remedy{Action: connectapi.ActionConfigure, Settings: map[string]string{key: strategy}},
 		})
 	}
@@ -270,7 +271,7 @@ func (d *Driver) UseTable(t *Table) {
 }
 
 // ForgetTable notes that a table was dropped or renamed, so that another one may use its topic.
-func (d *Driver) ForgetTable(id TableID) {
+func (d *Driver) ForgetTable(id sourcedb.TableID) {
 	if topic := d.settings.TopicOf(id); d.topics[topic] == id {
 		delete(d.topics, topic)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // newPeople returns a store with the documents 1 to 5, and a stopped worker for it.
@@ -127,7 +128,7 @@ func TestMaskAppliesToValuesWithinADocument(t *testing.T) {
 	must(err)
 
 	for field, want := range map[string]string{"street": "**", "city": "wor", "zip": "fc5e038d38a57032085441e7fe7010b0"} {
-		mask := s.MaskOf(cdc.TableID{Namespace: "db", Name: "t"}, "address."+field)
+		mask := s.MaskOf(sourcedb.TableID{Namespace: "db", Name: "t"}, "address."+field)
 		if got := string(mask.Apply([]byte("world"))); got != want {
 			t.Errorf("%s: got %q, want %q", field, got, want)
 		}

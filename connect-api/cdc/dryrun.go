@@ -7,9 +7,7 @@ import (
 	"iter"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/source"
@@ -20,16 +18,7 @@ type Planner interface {
 	// DefineForPlan passes all tables and omissions to the [Replicator], as a [TableDefiner] does.
 	// It must change nothing in the database, and must not flush.
 	// A table that the task would first prepare is defined as it would be afterwards.
-	DefineForPlan(ctx context.Context) (Inventory, error)
-}
-
-// Inventory is what a plan says about a database besides the definitions of its tables.
-type Inventory struct {
-	Sizes      map[TableID]tablescan.Size // of the captured tables
-	Uncaptured []TableID                  // the tables that the rules or the lists of tables leave out
-	Changes    []tablescan.SourceChange   // that the task would make in the database
-	Domain     table.Domain               // of the values in its tables
-	Databases  []string                   // see [plans.SourcePlan]
+	DefineForPlan(ctx context.Context) (sourcedb.Inventory, error)
 }
 
 // OpenPlanner returns the driver of a task that has read its offset, and is not started. Its database is a connected [Planner].
@@ -61,28 +50,13 @@ func (open OpenPlanner) run(ctx context.Context, stored *plans.PlanRequest) (non
 	if r == nil || !canPlan {
 		return none, errors.New("only the source of a pipeline has a plan")
 	}
-	if _, ok := d.db.(Placer); !ok {
+	if _, ok := d.db.(sourcedb.Placer); !ok {
 		return none, errNoTableStreams
 	}
 
-	plan, err := r.engine.Plan(ctx, func() (source.Inventory, error) {
-		found, err := planner.DefineForPlan(ctx)
-		sizes := map[tablestream.Name]tablescan.Size{}
-		for id, size := range found.Sizes {
-			sizes[id.name()] = size
-		}
-		uncaptured := convertAll(found.Uncaptured, TableID.name)
-		return source.Inventory{
-			Sizes:      sizes,
-			Uncaptured: uncaptured,
-			Changes:    found.Changes,
-			Domain:     found.Domain,
-			Databases:  found.Databases,
-
-			WantsSamples: stored.WantsSamples,
-			PrepareRead:  readsOf(d.db),
-		}, err
-	})
+	options := source.PlanOptions{WantsSamples: stored.WantsSamples}
+	options.Reader, _ = d.db.(sourcedb.TableReader)
+	plan, err := r.engine.Plan(ctx, options, func() (sourcedb.Inventory, error) { return planner.DefineForPlan(ctx) })
 	if err != nil {
 		return none, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // A source for a database of documents, which have no fixed columns. The database is in store_test.go, and a worker for
@@ -82,7 +83,7 @@ type task struct {
 	settings *cdc.Settings
 	driver   *cdc.Driver
 	head     *cdc.SourceHead
-	tables   map[string]*cdc.Table // by collection and fields
+	tables   map[string]*sourcedb.Table // by collection and fields
 
 	// These are the offset.
 	position int // how many entries of the log were read; negative before the first snapshot
@@ -94,7 +95,7 @@ func open(ctx context.Context, db *store, cfg config, host connectapi.SourceCont
 	if err != nil {
 		return nil, err
 	}
-	t := &task{db: db, tables: map[string]*cdc.Table{}, position: -1, state: cdc.NewSnapshotState()}
+	t := &task{db: db, tables: map[string]*sourcedb.Table{}, position: -1, state: cdc.NewSnapshotState()}
 	if t.settings, err = cdc.NewSettings(cfg.Config, "database"); err != nil {
 		return nil, err
 	}
@@ -116,22 +117,22 @@ func open(ctx context.Context, db *store, cfg config, host connectapi.SourceCont
 func (t *task) Connect(context.Context) error { return nil }
 func (t *task) Disconnect()                   {}
 
-func (t *task) Classify(err error) cdc.Failure {
+func (t *task) Classify(err error) sourcedb.Failure {
 	if errors.Is(err, errAway) {
-		return cdc.Transient
+		return sourcedb.Transient
 	}
-	return cdc.Fatal
+	return sourcedb.Fatal
 }
 
 // rowOf returns a document as a row, with the table for its fields.
-func (t *task) rowOf(collection string, d document) (*cdc.Table, *cdc.Row, error) {
+func (t *task) rowOf(collection string, d document) (*sourcedb.Table, *sourcedb.Row, error) {
 	fields := slices.Sorted(maps.Keys(d))
 	table, err := t.tableOf(collection, fields)
 	if err != nil {
 		return nil, nil, err
 	}
 
-	row := &cdc.Row{}
+	row := &sourcedb.Row{}
 	for _, i := range table.Columns {
 		row.Data = connectapi.AppendString(row.Data, d[fields[i]])
 		row.Ends = append(row.Ends, len(row.Data))
@@ -139,16 +140,16 @@ func (t *task) rowOf(collection string, d document) (*cdc.Table, *cdc.Row, error
 	return table, row, nil
 }
 
-func (t *task) tableOf(collection string, fields []string) (table *cdc.Table, err error) {
+func (t *task) tableOf(collection string, fields []string) (table *sourcedb.Table, err error) {
 	shape := fmt.Sprintf("%q %q", collection, fields)
 	if table := t.tables[shape]; table != nil {
 		return table, nil
 	}
 
-	selection := t.settings.Select(cdc.TableID{Namespace: "db", Name: collection}, fields, []string{"id"}, nil)
-	var columns []cdc.Column
+	selection := t.settings.Select(sourcedb.TableID{Namespace: "db", Name: collection}, fields, []string{"id"}, nil)
+	var columns []sourcedb.Column
 	for _, i := range selection.Columns {
-		column := cdc.Column{Name: fields[i], Schema: connectapi.StringSchema, Length: -1, Scale: -1, IsText: true}
+		column := sourcedb.Column{Name: fields[i], Schema: connectapi.StringSchema, Length: -1, Scale: -1, IsText: true}
 		columns = append(columns, column)
 	}
 
@@ -158,16 +159,16 @@ func (t *task) tableOf(collection string, fields []string) (table *cdc.Table, er
 
 // The catalog
 
-func (t *task) Tables() (tables []cdc.TableID, _ error) {
+func (t *task) Tables() (tables []sourcedb.TableID, _ error) {
 	for _, name := range t.db.collections {
-		if id := (cdc.TableID{Namespace: "db", Name: name}); t.settings.Captures(id) {
+		if id := (sourcedb.TableID{Namespace: "db", Name: name}); t.settings.Captures(id) {
 			tables = append(tables, id)
 		}
 	}
 	return tables, nil
 }
 
-func (t *task) EstimateRows(id cdc.TableID) (int64, error) {
+func (t *task) EstimateRows(id sourcedb.TableID) (int64, error) {
 	return int64(len(t.db.documentsAt(t.db.end(), id.Name))), nil
 }
 
@@ -196,8 +197,8 @@ func (t *task) ReadNext(ctx context.Context, patience time.Duration) error {
 		return err
 	}
 
-	change := cdc.Change{Table: table, Operation: e.operation, After: row, Source: t.SnapshotSource(table.ID, "false")}
-	if e.operation == cdc.Delete {
+	change := sourcedb.Change{Table: table, Operation: e.operation, After: row, Source: t.SnapshotSource(table.ID, "false")}
+	if e.operation == sourcedb.Delete {
 		change.Before, change.After = row, nil
 	}
 	if t.settings.Captures(table.ID) {
@@ -210,7 +211,7 @@ func (t *task) ReadNext(ctx context.Context, patience time.Duration) error {
 
 // Consistent snapshots
 
-func (t *task) SnapshotSource(id cdc.TableID, mark string) []byte {
+func (t *task) SnapshotSource(id sourcedb.TableID, mark string) []byte {
 	return t.head.Append(nil, time.Now().UnixMicro(), mark, id.Namespace, nil)
 }
 
@@ -253,20 +254,20 @@ type scan struct {
 	at         int
 }
 
-func (s scan) documentsIn(c cdc.Chunk) []document {
+func (s scan) documentsIn(c sourcedb.Chunk) []document {
 	return slices.DeleteFunc(s.db.documentsAt(s.at, s.collection), func(d document) bool {
 		return c.After != nil && d["id"] <= c.After[0] || c.Last != nil && d["id"] > c.Last[0]
 	})
 }
 
-func (s scan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+func (s scan) NextBound(within sourcedb.Chunk, rows int) (sourcedb.Bound, error) {
 	if documents := s.documentsIn(within); len(documents) > rows {
-		return cdc.Bound{documents[rows-1]["id"]}, nil
+		return sourcedb.Bound{documents[rows-1]["id"]}, nil
 	}
 	return nil, nil
 }
 
-func (s scan) Read(_ context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s scan) Read(_ context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	for _, d := range s.documentsIn(c) {
 		if err := s.db.fetch(d); err != nil {
 			return err

@@ -8,12 +8,13 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // IdlePatterns returns a warning for each pattern that has no effect on the captured tables, which are given with the
 // names of their columns. If a pattern that hides columns only lacks the name of the database or the table, it returns an error
 // for it, since the column would be sent in clear.
-func (s *Settings) IdlePatterns(captured map[TableID][]string) (warnings []error) {
+func (s *Settings) IdlePatterns(captured map[sourcedb.TableID][]string) (warnings []error) {
 	var tables, columns, shortNames []string
 	for id, names := range captured {
 		tables = append(tables, id.String())
@@ -126,7 +127,7 @@ func (s *Settings) CheckHidingPatterns(columns []string, checked CheckedPatterns
 }
 
 // fitsAny reports whether the rule names a table that has all its columns.
-func (r keyRule) fitsAny(tables map[TableID][]string) bool {
+func (r keyRule) fitsAny(tables map[sourcedb.TableID][]string) bool {
 	for id, names := range tables {
 		if r.table(id.String()) && r.findsColumnsIn(names) {
 			return true
@@ -141,8 +142,8 @@ func (r keyRule) findsColumnsIn(names []string) bool {
 }
 
 // lacksKeyColumn reports whether message.key.columns names a column for a table that is not in its key.
-func (s *Settings) lacksKeyColumn(t *Table) bool {
+func (s *Settings) lacksKeyColumn(t *sourcedb.Table) bool {
 	return slices.ContainsFunc(s.keyRules, func(r keyRule) bool {
-		return r.table(t.name) && !r.findsColumnsIn(t.KeyNames)
+		return r.table(eventsOf(t).name) && !r.findsColumnsIn(t.KeyNames)
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 )
 
@@ -69,7 +70,7 @@ func (d *Driver) stepIncremental(ctx context.Context, s Stream) (isBusy bool, er
 	return true, d.sendChunk(ctx, job, w)
 }
 
-func (d *Driver) readChunk(ctx context.Context, s Stream, job *Job) (err error) {
+func (d *Driver) readChunk(ctx context.Context, s Stream, job *sourcedb.Job) (err error) {
 	reader, ok := s.(ChunkReader)
 	if !ok {
 		return errOnlyBlocking
@@ -90,16 +91,16 @@ func (d *Driver) readChunk(ctx context.Context, s Stream, job *Job) (err error) 
 }
 
 // handleChunkError returns nil if the stream can go on after an error of a job.
-func (d *Driver) handleChunkError(job Job, err error) error {
+func (d *Driver) handleChunkError(job sourcedb.Job, err error) error {
 	failed := errorOf(job, err)
 
-	switch waiting, isWaiting := errors.AsType[*WaitError](err); {
+	switch waiting, isWaiting := errors.AsType[*sourcedb.WaitError](err); {
 	case isWaiting:
 		d.incremental.waitsFor, d.incremental.retryAt = waiting.Reason, time.Now().Add(waiting.Pause)
 	case job.IsAutomatic() && (errors.Is(err, ErrNoKey) || errors.Is(err, errOnlyBlocking)):
 		d.state.ConsistentJobs = append(d.state.ConsistentJobs, job)
 		d.state.IncrementalJobs, d.incremental.chunkRows = d.state.IncrementalJobs[1:], 0
-	case (job.IsAutomatic() || job.SignalID == SchemaChangeSignal) && errors.Is(err, ErrTableGone):
+	case (job.IsAutomatic() || job.SignalID == sourcedb.SchemaChangeSignal) && errors.Is(err, ErrTableGone):
 		d.status.log.Warn("a table is not read, since it is gone or no longer captured", "table", job.Table.String())
 		d.finishIncrementalJob(jobFailed)
 	case d.endsOnlyJob(failed):
@@ -111,8 +112,8 @@ func (d *Driver) handleChunkError(job Job, err error) error {
 	return nil
 }
 
-func (d *Driver) sendChunk(ctx context.Context, job *Job, w *Window) error {
-	change := Change{Operation: Read, Source: d.db.SnapshotSource(job.Table, "incremental")}
+func (d *Driver) sendChunk(ctx context.Context, job *sourcedb.Job, w *Window) error {
+	change := sourcedb.Change{Operation: sourcedb.Read, Source: d.db.SnapshotSource(job.Table, "incremental")}
 	for _, held := range w.rows {
 		if held.row == nil {
 			continue

@@ -9,63 +9,12 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
-
-// Job is a table that a snapshot has yet to read, or to finish.
-type Job struct {
-	Table        TableID `json:"table"`
-	TableNumber  uint32  `json:"number,omitempty"`        // stays when the table is renamed; 0 if it is not known
-	SignalID     string  `json:"signal,omitempty"`        // empty: the job belongs to the first snapshot
-	Condition    string  `json:"condition,omitempty"`     // limits the rows, in the language of the database
-	SurrogateKey string  `json:"surrogate_key,omitempty"` // the column to order by, in place of the key
-
-	// The rows up to the bound After were sent. Order describes the columns that the bound refers to. If they change,
-	// the job starts again.
-	After Bound  `json:"after,omitempty"`
-	Order string `json:"order,omitempty"`
-	Rows  int64  `json:"rows,omitempty"`
-
-	WasCut bool `json:"cut,omitempty"` // a chunk was interrupted after some of its rows were sent
-
-	// Replaces makes a consistent snapshot send a truncation before the first row, so that sinks lose the rows that are gone.
-	Replaces bool `json:"replaces,omitempty"`
-
-	Load Load `json:"load,omitzero"`
-}
-
-// HasBegun reports whether some rows are known to have been sent.
-func (j *Job) HasBegun() bool {
-	return j.After != nil || j.WasCut
-}
-
-// IsAutomatic reports whether the job belongs to the first snapshot or to a new table, and not to a user's signal.
-func (j *Job) IsAutomatic() bool {
-	return j.SignalID == "" || j.SignalID == NewTableSignal
-}
-
-// These are the SignalIDs of the jobs for which no user has sent a signal.
-const (
-	NewTableSignal     = "new-table"
-	SchemaChangeSignal = "schema-change" // DDL has given the older rows other values
-)
-
-// Bound is the end of a chunk: the values of a key, in a form that only the database compares. Nil is no bound.
-type Bound []string
-
-// UseOrder sets the order in which the table is read. It discards progress that was made in another order.
-func (j *Job) UseOrder(order string) {
-	if j.Order != order {
-		j.Order, j.After, j.Rows = order, nil, 0
-	}
-}
-
-// IsSame reports whether two jobs read the same rows.
-func (j *Job) IsSame(other Job) bool {
-	return j.Table == other.Table && j.Condition == other.Condition
-}
 
 // Jobs are the jobs of a snapshot, in the order in which they are done.
-type Jobs []Job
+type Jobs []sourcedb.Job
 
 // Names returns the names of the tables, separated by commas.
 func (jobs Jobs) Names() string {
@@ -77,7 +26,7 @@ func (jobs Jobs) Names() string {
 }
 
 // Add adds a job. If the same one is there already, that starts again instead.
-func (jobs Jobs) Add(job Job) Jobs {
+func (jobs Jobs) Add(job sourcedb.Job) Jobs {
 	i := slices.IndexFunc(jobs, job.IsSame)
 	if i < 0 {
 		return append(jobs, job)
@@ -89,7 +38,7 @@ func (jobs Jobs) Add(job Job) Jobs {
 
 // FollowRename adds jobs for the new name of a table that has some. Those for the old name stay, since tools such as
 // gh-ost put a copy of the table there.
-func (jobs Jobs) FollowRename(from, to TableID) Jobs {
+func (jobs Jobs) FollowRename(from, to sourcedb.TableID) Jobs {
 	for _, job := range slices.Clone(jobs) {
 		if job.Table == from {
 			job.Table = to

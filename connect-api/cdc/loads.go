@@ -7,6 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
@@ -16,70 +17,6 @@ import (
 
 // A load is a consistent job for each source table of a stream. Its jobs have the SignalID NewTableSignal if the source
 // knows that replicas are wrong without it. The changes before such a load are dropped.
-
-// askedLoadSignal is the SignalID of the other loads.
-const askedLoadSignal = "load"
-
-// Load is what a [Job] has if it belongs to the load of a table stream. Only the driver uses it.
-type Load struct {
-	Topic   string   `json:"topic"`
-	Targets []string `json:"targets,omitempty"`
-	Reason  string   `json:"reason,omitempty"`
-
-	// These are set when it begins.
-	Generation int64  `json:"generation,omitempty"`
-	Definition string `json:"definition,omitempty"` // its digest
-}
-
-func loadOf(l source.Load) Load {
-	return Load{Topic: l.Topic, Targets: l.Targets, Reason: l.Reason, Generation: l.Generation, Definition: l.Definition}
-}
-
-func engineJob(job Job) source.Job {
-	return source.Job{
-		Table: source.TableRef{Name: job.Table.name(), Number: job.TableNumber},
-		Rows:  job.Rows,
-		Load: source.Load{
-			Topic:      job.Load.Topic,
-			Targets:    job.Load.Targets,
-			Reason:     job.Load.Reason,
-			IsRequired: job.SignalID == NewTableSignal,
-			Generation: job.Load.Generation,
-			Definition: job.Load.Definition,
-		},
-	}
-}
-
-// loadJobs is the [source.JobQueue]. It keeps the engine's jobs as the consistent jobs of the offset.
-type loadJobs struct{ jobs *Jobs }
-
-func (q loadJobs) IsEmpty() bool     { return len(*q.jobs) == 0 }
-func (q loadJobs) All() []source.Job { return convertAll(*q.jobs, engineJob) }
-
-func (q loadJobs) Has(topic string) bool {
-	return slices.ContainsFunc(*q.jobs, func(job Job) bool { return job.Load.Topic == topic })
-}
-
-func (q loadJobs) TablesOf(topic string) (tables []source.TableRef) {
-	for _, job := range *q.jobs {
-		if job.Load.Topic == topic {
-			tables = append(tables, engineJob(job).Table)
-		}
-	}
-	return tables
-}
-
-func (q loadJobs) Add(job source.Job) {
-	added := Job{Table: idOf(job.Table.Name), TableNumber: job.Table.Number, SignalID: askedLoadSignal, Load: loadOf(job.Load)}
-	if job.Load.IsRequired {
-		added.SignalID = NewTableSignal
-	}
-	*q.jobs = append(*q.jobs, added)
-}
-
-func (q loadJobs) Remove(matches func(topic string) bool) {
-	*q.jobs = slices.DeleteFunc(*q.jobs, func(job Job) bool { return matches(job.Load.Topic) })
-}
 
 // failLoads fails the streams of some jobs.
 func failLoads(e *source.Engine, jobs Jobs, cause error) {
@@ -104,13 +41,13 @@ func (l snapshotLoads) run(ctx context.Context, snapshot Snapshot) error {
 	if len(d.state.ConsistentJobs) != len(queued) { // no load may end without one of its tables
 		left := d.state.ConsistentJobs
 		d.state.ConsistentJobs = slices.Clone(queued)
-		missing := slices.DeleteFunc(queued, func(job Job) bool { return slices.ContainsFunc(left, job.IsSame) })
+		missing := slices.DeleteFunc(queued, func(job sourcedb.Job) bool { return slices.ContainsFunc(left, job.IsSame) })
 		failLoads(l.engine, missing, ErrTableGone)
 		return nil
 	}
 	if err == nil {
 		for i := range plan.Tables {
-			plan.Tables[i].watcher, _ = plan.Tables[i].Scan.(LockWatcher)
+			plan.Tables[i].watcher, _ = plan.Tables[i].Scan.(sourcedb.LockWatcher)
 		}
 		defer l.joinScans(plan)()
 		err = d.readPlan(ctx, plan, l.newWriter)
@@ -137,10 +74,10 @@ func (l snapshotLoads) run(ctx context.Context, snapshot Snapshot) error {
 
 // postponeDocuments has documents loaded last. Until the load of one of their tables has begun, its changes are dropped.
 func (l snapshotLoads) postponeDocuments() {
-	isOfTable := func(job Job) bool { return l.engine.OutputOf(job.Load.Topic).Document() == nil }
+	isOfTable := func(job sourcedb.Job) bool { return l.engine.OutputOf(job.Load.Topic).Document() == nil }
 	jobs := &l.driver.state.ConsistentJobs
 	last := slices.DeleteFunc(slices.Clone(*jobs), isOfTable)
-	*jobs = append(slices.DeleteFunc(*jobs, func(job Job) bool { return !isOfTable(job) }), last...)
+	*jobs = append(slices.DeleteFunc(*jobs, func(job sourcedb.Job) bool { return !isOfTable(job) }), last...)
 }
 
 // joinScans replaces the scans of documents and of silent streams in a plan. It returns the function that closes their sessions.
@@ -171,20 +108,20 @@ func (l snapshotLoads) joinScans(plan Plan) (closeAll func()) {
 	}
 }
 
-// documentScan is the [Scan] of a load. Its roots come from the snapshot, and the other rows are newer. The stream goes on at the
+// documentScan is the [sourcedb.Scan] of a load. Its roots come from the snapshot, and the other rows are newer. The stream goes on at the
 // snapshot's position, so it has the changes in between.
 type documentScan struct {
-	Scan
+	sourcedb.Scan
 	plan     *documents.Plan
 	builders []*documents.Builder // for each reader
 }
 
 // wholeDocuments describes rows whose only value is a document.
-var wholeDocuments = &Table{columns: make([]Column, 1)}
+var wholeDocuments = &sourcedb.Table{Described: make([]sourcedb.Column, 1)}
 
-func (s documentScan) Read(ctx context.Context, c Chunk, emit func(*Table, *Row) error) error {
-	row := Row{Ends: make([]int, 1)}
-	readRoots := func(ctx context.Context, emit tableread.Emit) error { return s.Scan.Read(ctx, c, emitTo(emit)) }
+func (s documentScan) Read(ctx context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
+	row := sourcedb.Row{Ends: make([]int, 1)}
+	readRoots := func(ctx context.Context, emit tableread.Emit) error { return s.Scan.Read(ctx, c, emit) }
 	return tableread.Documents(ctx, s.plan, s.builders[c.Reader], readRoots, func(document []byte, originals tablestream.Originals) error {
 		row.Data, row.Ends[0], row.Originals = document, len(document), originals
 		return emit(wholeDocuments, &row)
@@ -194,15 +131,18 @@ func (s documentScan) Read(ctx context.Context, c Chunk, emit func(*Table, *Row)
 // emptyScan is that of a silent stream, whose load only defines its table.
 type emptyScan struct{}
 
-func (emptyScan) NextBound(Chunk, int) (Bound, error)                         { return nil, nil }
-func (emptyScan) Read(context.Context, Chunk, func(*Table, *Row) error) error { return nil }
+func (emptyScan) NextBound(sourcedb.Chunk, int) (sourcedb.Bound, error) { return nil, nil }
+
+func (emptyScan) Read(context.Context, sourcedb.Chunk, func(*sourcedb.Table, *sourcedb.Row) error) error {
+	return nil
+}
 
 // loadWriter is the rowWriter of loads. It keeps the progress of their jobs.
 type loadWriter struct {
 	snapshotLoads
 	progress progress
 
-	job    *Job               // whose rows are coming
+	job    *sourcedb.Job      // whose rows are coming
 	rows   *topicloads.Writer // of that job
 	source []byte             // the source block of its events; nil if none are sent
 }
@@ -223,11 +163,11 @@ func (l snapshotLoads) newWriter(p progress) rowWriter {
 }
 
 // enter is called for each row and chunk. It begins their job, unless that has begun.
-func (w *loadWriter) enter(job *Job) error {
+func (w *loadWriter) enter(job *sourcedb.Job) error {
 	if w.job == job {
 		return nil
 	}
-	rows, begun, err := w.loader.Begin(engineJob(*job))
+	rows, begun, err := w.loader.Begin(job)
 	if err != nil {
 		return errorOf(*job, err)
 	}
@@ -243,24 +183,24 @@ func (w *loadWriter) enter(job *Job) error {
 	jobs := w.driver.state.ConsistentJobs
 	for i := 0; i < len(jobs) && (i == 0 || rows.IsMerged()); i++ {
 		if jobs[i].Load.Topic == begun.Topic {
-			jobs[i].Load = loadOf(*begun)
+			jobs[i].Load = *begun
 		}
 	}
 	return nil
 }
 
-func (w *loadWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, row *Row) error {
+func (w *loadWriter) addRow(ctx context.Context, c *plannedChunk, t *sourcedb.Table, row *sourcedb.Row) error {
 	if err := w.enter(c.job); err != nil {
 		return err
 	}
 
 	var origin connectapi.Value
 	if w.source != nil {
-		origin = connectapi.NewValue(t.source, w.source)
+		origin = connectapi.NewValue(t.SourceSchema, w.source)
 	}
 	if t == wholeDocuments {
 		w.rows.AddDocument(row.Data, row.Originals)
-	} else if err := w.rows.AddRow(&t.layout, row.forRules(), origin); err != nil {
+	} else if err := w.rows.AddRow(t, row, origin); err != nil {
 		return errorOf(*c.job, err)
 	}
 	c.rows++

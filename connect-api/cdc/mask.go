@@ -19,6 +19,7 @@ import (
 	"unicode/utf16"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // The values of these keys are patterns of columns.
@@ -100,7 +101,7 @@ func (s *Settings) readMaskRules() error {
 }
 
 // MaskOf returns the mask for a column, or nil if it has none.
-func (s *Settings) MaskOf(table TableID, column string) *Mask {
+func (s *Settings) MaskOf(table sourcedb.TableID, column string) *Mask {
 	for i := range s.maskRules {
 		if s.maskRules[i].columns(table.String() + "." + column) {
 			return &s.maskRules[i]
@@ -139,7 +140,7 @@ func (r *Mask) ShowsLessThan(other *Mask) bool {
 }
 
 // fits reports whether the mask can be applied to the values of a column.
-func (r *Mask) fits(column *Column) bool {
+func (r *Mask) fits(column *sourcedb.Column) bool {
 	if r.kind != maskByTruncating {
 		return column.IsText
 	}
@@ -148,13 +149,13 @@ func (r *Mask) fits(column *Column) bool {
 }
 
 // keepsWhole reports whether the mask is a truncation that no value of a column is long enough for.
-func (r *Mask) keepsWhole(column *Column) bool {
+func (r *Mask) keepsWhole(column *sourcedb.Column) bool {
 	return r.kind == maskByTruncating && r.fits(column) && column.Length >= 0 && column.Length <= r.length
 }
 
 // forColumn returns the mask for a column that it fits, and notes it in the column's schema. It returns nil if the values stay as
 // they are.
-func (r *Mask) forColumn(column *Column, schema *connectapi.Builder) maskFunc {
+func (r *Mask) forColumn(column *sourcedb.Column, schema *connectapi.Builder) maskFunc {
 	if r.kind == maskByTruncating {
 		return r.applyTruncation(column, schema)
 	}
@@ -167,7 +168,7 @@ func (r *Mask) forColumn(column *Column, schema *connectapi.Builder) maskFunc {
 	return func([]byte) []byte { return asterisks }
 }
 
-func (r *Mask) applyTruncation(column *Column, schema *connectapi.Builder) maskFunc {
+func (r *Mask) applyTruncation(column *sourcedb.Column, schema *connectapi.Builder) maskFunc {
 	if r.keepsWhole(column) {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // Metrics are the metrics that the driver reports. A source declares them in [connectapi.Info].
@@ -32,14 +33,14 @@ type logCounts struct {
 }
 
 // count counts a change, unless it is repeated.
-func (c *logCounts) count(change *Change) {
+func (c *logCounts) count(change *sourcedb.Change) {
 	switch {
 	case change.IsRepeated:
-	case change.Operation == Create:
+	case change.Operation == sourcedb.Create:
 		c.creates++
-	case change.Operation == Update:
+	case change.Operation == sourcedb.Update:
 		c.updates++
-	case change.Operation == Delete:
+	case change.Operation == sourcedb.Delete:
 		c.deletes++
 	}
 }

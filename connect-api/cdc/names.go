@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/format/avroname"
 )
 
@@ -35,7 +36,7 @@ func isForbiddenInTopics(r rune) bool {
 }
 
 // TopicOf returns the topic for the events of a table.
-func (s *Settings) TopicOf(id TableID) string {
+func (s *Settings) TopicOf(id sourcedb.TableID) string {
 	parts := []string{s.Prefix, id.Namespace, id.Name}
 	if s.omitsNamespace {
 		parts = []string{s.Prefix, id.Name}

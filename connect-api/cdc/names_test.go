@@ -4,9 +4,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
-func tableWithNames(t *testing.T, mode string, columns ...string) (*Table, error) {
+func tableWithNames(t *testing.T, mode string, columns ...string) (*sourcedb.Table, error) {
 	s := mustSettings(t, "field.name.adjustment.mode", mode, "schema.name.adjustment.mode", mode)
 	return textTable(s, "sales-2024 Q1", columns...)
 }
@@ -22,13 +24,13 @@ func TestNamesAreAdjustedForAvro(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		value := c.events.Value.Fields()[0].Schema
+		value := eventsOf(c).events.Value.Fields()[0].Schema
 		got := []string{value.Name()}
-		for _, field := range slices.Concat(c.events.Key.Fields(), value.Fields()) {
+		for _, field := range slices.Concat(eventsOf(c).events.Key.Fields(), value.Fields()) {
 			got = append(got, field.Name)
 		}
-		if !slices.Equal(got, want) || c.events.Topic != "p.d.sales-2024_Q1" {
-			t.Errorf("%s: got %q in topic %s, want %q", mode, got, c.events.Topic, want)
+		if !slices.Equal(got, want) || eventsOf(c).events.Topic != "p.d.sales-2024_Q1" {
+			t.Errorf("%s: got %q in topic %s, want %q", mode, got, eventsOf(c).events.Topic, want)
 		}
 	}
 }

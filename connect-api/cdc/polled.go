@@ -10,6 +10,3 @@ func (r *Replicator) Engine() *source.Engine { return r.engine }
 
 // CompiledRules is like [Replicator.Engine] for the rules of a source of table streams.
 func (s *Settings) CompiledRules() *rules.Set { return s.rules }
-
-// Described returns the columns that a [Row] of the table has. The caller must not change them.
-func (t *Table) Described() []Column { return t.columns }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // progressMetrics are the metrics of snapshots.
@@ -27,19 +28,19 @@ type progress struct {
 	rows    int64
 	total   int64 // an estimate
 
-	tables    map[TableID]int64 // the estimated rows of the first ones
-	estimates []int64           // the rows of each job
+	tables    map[sourcedb.TableID]int64 // the estimated rows of the first ones
+	estimates []int64                    // the rows of each job
 }
 
 // maxDescribedTables is for how many tables the progress is reported. That is done with each batch.
 const maxDescribedTables = 100
 
 // expect adds a job whose table has about so many rows.
-func (p *progress) expect(job Job, rows int64) {
+func (p *progress) expect(job sourcedb.Job, rows int64) {
 	p.estimates = append(p.estimates, rows)
 	p.total += max(rows-job.Rows, 0)
 	if p.tables == nil {
-		p.tables = map[TableID]int64{}
+		p.tables = map[sourcedb.TableID]int64{}
 	}
 	if len(p.tables) < maxDescribedTables {
 		p.tables[job.Table] = rows
@@ -79,7 +80,9 @@ func (p progress) describe(left Jobs, metrics map[string]float64) string {
 }
 
 func (p progress) describeTables(left Jobs, metrics map[string]float64) {
-	key := func(table TableID) string { return connectapi.TargetMetric("snapshot_table_progress", table.String()) }
+	key := func(table sourcedb.TableID) string {
+		return connectapi.TargetMetric("snapshot_table_progress", table.String())
+	}
 	for table := range p.tables {
 		metrics[key(table)] = 1
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // A worker that reloads a sink from a snapshot must know when all rows are in their topics, and that no table was given
@@ -46,7 +47,7 @@ func (s *SnapshotState) countForReload(added reloadCount) {
 // reloadFields returns the names and values of the offset's fields for the reloads that have no job left.
 func (s *SnapshotState) reloadFields() (pairs []any) {
 	for _, count := range s.Reloads {
-		if slices.ContainsFunc(s.IncrementalJobs, func(job Job) bool { return job.SignalID == count.Signal }) {
+		if slices.ContainsFunc(s.IncrementalJobs, func(job sourcedb.Job) bool { return job.SignalID == count.Signal }) {
 			continue
 		}
 
@@ -60,7 +61,7 @@ func (s *SnapshotState) reloadFields() (pairs []any) {
 
 // CheckReload answers the question that the worker asks with [Config.ReloadTables] before it starts a reload. It returns an
 // error unless an incremental snapshot can read all those tables. A source that is asked so need not validate anything else.
-func (s *Settings) CheckReload(captured []TableID, hasKey func(TableID) (bool, error)) error {
+func (s *Settings) CheckReload(captured []sourcedb.TableID, hasKey func(sourcedb.TableID) (bool, error)) error {
 	asked := signal{Channel: "rest"}
 	if err := json.Unmarshal([]byte(s.ReloadTables), &asked.Data.Tables); err != nil {
 		return fmt.Errorf("reading reload.tables: %w", err)

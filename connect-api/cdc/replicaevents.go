@@ -5,6 +5,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/format/jsonvalue"
 	"github.com/penstockio/penstock/internal/pipeline/source"
@@ -24,7 +25,7 @@ type eventWriter struct {
 }
 
 func (w *eventWriter) RouteOf(name tablestream.Name) *connectapi.Route {
-	return connectapi.NewRoute(w.out.settings.TopicOf(idOf(name)), connectapi.OptionalBytesSchema, connectapi.OptionalBytesSchema)
+	return connectapi.NewRoute(w.out.settings.TopicOf(sourcedb.IDOf(name)), connectapi.OptionalBytesSchema, connectapi.OptionalBytesSchema)
 }
 
 func (w *eventWriter) Add(route *connectapi.Route, d *tablestream.Definition, e source.Event) (err error) {
@@ -67,7 +68,7 @@ func (w *eventWriter) Add(route *connectapi.Route, d *tablestream.Definition, e 
 		headers = []outbox.Header{unavailableHeader(names)}
 	}
 	out.box.Add(route, key, w.text, headers...)
-	if e.Operation == source.Delete && key != nil && out.settings.SendsTombstones {
+	if e.Operation == sourcedb.Delete && key != nil && out.settings.SendsTombstones {
 		out.Add(route, key, nil)
 	}
 	return nil

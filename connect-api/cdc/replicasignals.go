@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -50,17 +51,17 @@ func (h *signalHandler) passToEngine(e *source.Engine, signal *signal) error {
 
 // requestLoads handles one of Debezium's snapshot signals.
 func (h *signalHandler) requestLoads(e *source.Engine, signal *signal) error {
-	var tables []TableID
+	var tables []sourcedb.TableID
 	for _, t := range e.Tables.All() {
-		tables = append(tables, idOf(t.Name))
+		tables = append(tables, t.ID)
 	}
 
 	jobs, err := signal.jobs(tables, h.driver.settings.namespace)
-	if slices.ContainsFunc(jobs, func(job Job) bool { return job.Condition != "" }) {
+	if slices.ContainsFunc(jobs, func(job sourcedb.Job) bool { return job.Condition != "" }) {
 		return errors.New("a table stream loads whole tables, so the signal can't have a condition")
 	}
 	for _, job := range jobs {
-		e.Loads().RequestTable(job.Table.name(), "a user has asked for it")
+		e.Loads().RequestTable(job.Table.TableName(), "a user has asked for it")
 	}
 	return err
 }

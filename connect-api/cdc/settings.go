@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/topicrules"
 	"github.com/penstockio/penstock/internal/format/javaregexp"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
@@ -17,17 +18,6 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/settingname"
 )
-
-// TableID names a table. Its namespace is a database in MySQL and a schema in PostgreSQL.
-type TableID struct {
-	Namespace string `json:"namespace"`
-	Name      string `json:"name"`
-}
-
-// String returns namespace.name, which is what the patterns of a configuration are matched against.
-func (id TableID) String() string {
-	return id.Namespace + "." + id.Name
-}
 
 // Settings is a checked configuration with its patterns compiled.
 type Settings struct {
@@ -144,17 +134,17 @@ func (s *Settings) NewFilter(includeKey, excludeKey string) Filter {
 }
 
 // IsInFirstSnapshot reports whether the first snapshot reads a captured table.
-func (s *Settings) IsInFirstSnapshot(id TableID) bool {
+func (s *Settings) IsInFirstSnapshot(id sourcedb.TableID) bool {
 	return s.snapshotTables(id.String())
 }
 
 // Captures reports whether a table passes table.include.list and table.exclude.list, and matches one of replica.rules
 // or is joined by replica.documents. The marks of a cutover never do.
-func (s *Settings) Captures(id TableID) bool {
+func (s *Settings) Captures(id sourcedb.TableID) bool {
 	if s.rules == nil {
 		return id.Name != streamspec.CutoverTable && s.tables(id.String())
 	}
-	return s.forEngine().Needs(id.name())
+	return s.forEngine().Needs(id.TableName())
 }
 
 // ConnectorName returns the name of the connector, for the commands that messages suggest.
@@ -163,17 +153,17 @@ func (s *Settings) ConnectorName() string {
 }
 
 // Sends reports whether a column passes the include and exclude lists.
-func (s *Settings) Sends(id TableID, column string) bool {
+func (s *Settings) Sends(id sourcedb.TableID, column string) bool {
 	return s.columns(id.String() + "." + column)
 }
 
 // IsOutbox reports whether the rows of a table may be turned into messages, which must not be sent again.
-func (s *Settings) IsOutbox(id TableID) bool {
+func (s *Settings) IsOutbox(id sourcedb.TableID) bool {
 	return topicrules.MayBecomeMessages(s.shape, s.TopicOf(id))
 }
 
 // whyNotReplaced returns why a job must not truncate its table, or "".
-func (s *Settings) whyNotReplaced(job Job) string {
+func (s *Settings) whyNotReplaced(job sourcedb.Job) string {
 	var reason string
 	switch _, hasOneTopic := topicrules.Route(s.shape, s.TopicOf(job.Table)); {
 	case !job.Replaces:
@@ -184,7 +174,7 @@ func (s *Settings) whyNotReplaced(job Job) string {
 		reason = "a transform sends its rows to several topics, so a truncation has no place"
 	case s.SelectFor(job.Table) != "":
 		reason = "snapshot.select.statement.overrides may leave out rows that sinks have"
-	case slices.Contains(s.SkippedOperations, string(Delete)):
+	case slices.Contains(s.SkippedOperations, string(sourcedb.Delete)):
 		reason = "sinks would lose the rows that skipped.operations has them keep"
 	default:
 		return ""
@@ -193,7 +183,7 @@ func (s *Settings) whyNotReplaced(job Job) string {
 }
 
 // IsSignalTable reports whether new rows of a table are signals.
-func (s *Settings) IsSignalTable(id TableID) bool {
+func (s *Settings) IsSignalTable(id sourcedb.TableID) bool {
 	return strings.EqualFold(s.SignalTable, id.String()) && slices.Contains(s.SignalChannels, "source")
 }
 
@@ -202,7 +192,7 @@ const selectsKey = "snapshot.select.statement.overrides"
 var withoutQuotes = strings.NewReplacer(`"`, "", "`", "")
 
 // SelectFor returns the user's statement for the snapshot of a table, or "" if there is none.
-func (s *Settings) SelectFor(id TableID) string {
+func (s *Settings) SelectFor(id sourcedb.TableID) string {
 	for _, table := range s.SnapshotSelects {
 		if strings.EqualFold(withoutQuotes.Replace(table), id.String()) {
 			return s.Raw[selectsKey+"."+table]

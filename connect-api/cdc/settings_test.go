@@ -6,6 +6,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 func settingsOf(keysAndValues ...string) (*Settings, error) {
@@ -31,12 +32,12 @@ func mustSettings(t *testing.T, keysAndValues ...string) *Settings {
 }
 
 // textTable returns a table of the namespace d whose columns are strings. The first one is its key.
-func textTable(s *Settings, name string, names ...string) (*Table, error) {
-	selection := s.Select(TableID{"d", name}, names, names[:1], nil)
+func textTable(s *Settings, name string, names ...string) (*sourcedb.Table, error) {
+	selection := s.Select(sourcedb.TableID{Namespace: "d", Name: name}, names, names[:1], nil)
 
-	var columns []Column
+	var columns []sourcedb.Column
 	for _, i := range selection.Columns {
-		columns = append(columns, Column{Name: names[i], Schema: connectapi.StringSchema, Length: -1, IsText: true})
+		columns = append(columns, sourcedb.Column{Name: names[i], Schema: connectapi.StringSchema, Length: -1, IsText: true})
 	}
 	return s.NewTable(selection, columns, connectapi.StringSchema)
 }
@@ -47,13 +48,13 @@ func TestPlaceholderIsNeitherHashedNorTruncated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	row := &Row{Unavailable: []int{1, 2}}
+	row := &sourcedb.Row{Unavailable: []int{1, 2}}
 	for _, value := range []string{"1", "placeholder", "placeholder"} {
 		row.Data = connectapi.AppendBytes(row.Data, []byte(value))
 		row.Ends = append(row.Ends, len(row.Data))
 	}
 
-	if got := string(table.appendValue(nil, row)); strings.Count(got, "placeholder") != 2 {
+	if got := string(eventsOf(table).appendValue(nil, row)); strings.Count(got, "placeholder") != 2 {
 		t.Errorf("got %q", got)
 	}
 }
@@ -86,7 +87,7 @@ func TestModesMayBeInAnyCase(t *testing.T) {
 }
 
 func TestPatternsOfASignalShareOneTimeLimit(t *testing.T) {
-	tables := []TableID{{"d", "t"}}
+	tables := []sourcedb.TableID{{"d", "t"}}
 
 	matched, err := matchTables([]string{".*", "d.t"}, tables, time.Now().Add(time.Minute))
 	_, lateErr := matchTables([]string{".*"}, tables, time.Now().Add(-time.Second))

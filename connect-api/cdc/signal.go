@@ -15,6 +15,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/format/javaregexp"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
@@ -64,7 +65,7 @@ func (s *signal) replaces() bool {
 }
 
 // jobs returns a job for each of the tables that the signal names. For namespace, see NewSettings.
-func (s *signal) jobs(tables []TableID, namespace string) (Jobs, error) {
+func (s *signal) jobs(tables []sourcedb.TableID, namespace string) (Jobs, error) {
 	if s.Data.Type != "" && !s.isBlocking() && !strings.EqualFold(s.Data.Type, "incremental") {
 		return nil, fmt.Errorf("the type of a snapshot must be incremental, blocking or replace, not %q", s.Data.Type)
 	}
@@ -82,7 +83,7 @@ func (s *signal) jobs(tables []TableID, namespace string) (Jobs, error) {
 		return nil, err
 	}
 
-	filters := map[TableID]string{}
+	filters := map[sourcedb.TableID]string{}
 	for _, condition := range s.Data.Conditions {
 		matched, err := matchTables([]string{condition.Table}, named, deadline)
 		if err != nil {
@@ -99,7 +100,7 @@ func (s *signal) jobs(tables []TableID, namespace string) (Jobs, error) {
 	id := cmp.Or(s.ID, uuid.New().String())
 	var jobs Jobs
 	for _, table := range named {
-		jobs = append(jobs, Job{
+		jobs = append(jobs, sourcedb.Job{
 			Table:        table,
 			SignalID:     id,
 			Condition:    cmp.Or(filters[table], s.Data.Condition),
@@ -112,8 +113,8 @@ func (s *signal) jobs(tables []TableID, namespace string) (Jobs, error) {
 
 // namedTables returns the tables of data-collections. In a signal from REST each name must match one. On Debezium's
 // channels it is enough that any does.
-func (s *signal) namedTables(tables []TableID, namespace string, deadline time.Time) ([]TableID, error) {
-	require := func(names ...string) ([]TableID, error) {
+func (s *signal) namedTables(tables []sourcedb.TableID, namespace string, deadline time.Time) ([]sourcedb.TableID, error) {
+	require := func(names ...string) ([]sourcedb.TableID, error) {
 		matched, err := matchTables(names, tables, deadline)
 		if err == nil && len(matched) == 0 {
 			err = fmt.Errorf("data-collections %q matches no captured table; names are %s.table", names, namespace)
@@ -140,23 +141,23 @@ func (s *signal) stop(jobs Jobs) (Jobs, error) {
 		return nil, nil
 	}
 
-	var tables []TableID
+	var tables []sourcedb.TableID
 	for _, job := range jobs {
 		tables = append(tables, job.Table)
 	}
 	stopped, err := matchTables(s.Data.Tables, tables, time.Now().Add(javaregexp.MatchTimeout))
-	return slices.DeleteFunc(jobs, func(j Job) bool { return slices.Contains(stopped, j.Table) }), err
+	return slices.DeleteFunc(jobs, func(j sourcedb.Job) bool { return slices.Contains(stopped, j.Table) }), err
 }
 
 // matchTables returns the tables that one of the names means. A name is that of a table, perhaps with its parts in
 // quotes, or else a pattern.
-func matchTables(names []string, tables []TableID, deadline time.Time) ([]TableID, error) {
-	var matched []TableID
-	isMatched := map[TableID]bool{}
+func matchTables(names []string, tables []sourcedb.TableID, deadline time.Time) ([]sourcedb.TableID, error) {
+	var matched []sourcedb.TableID
+	isMatched := map[sourcedb.TableID]bool{}
 
 	for _, name := range names {
 		plain := withoutQuotes.Replace(name)
-		isExact := slices.ContainsFunc(tables, func(t TableID) bool { return t.String() == plain })
+		isExact := slices.ContainsFunc(tables, func(t sourcedb.TableID) bool { return t.String() == plain })
 		patterns, err := javaregexp.CompileList(name)
 		if err != nil && !isExact {
 			return nil, err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
@@ -143,7 +144,7 @@ func (h *signalHandler) handle(signal signal, problem error) error {
 		h.driver.status.signalAccepted(signal.ID)
 		h.driver.status.log.Info("signal received", "id", signal.ID, "type", signal.Type, "tables", signal.Data.Tables,
 			"message", signal.Data.Message)
-	case h.driver.db.Classify(problem) == Transient:
+	case h.driver.db.Classify(problem) == sourcedb.Transient:
 		return problem
 	default:
 		h.driver.status.signalFailed(signal.ID, problem)
@@ -203,7 +204,7 @@ func (h *signalHandler) stopJobs(state *SnapshotState, signal *signal) (err erro
 
 // warnOfUnreadTables names the new tables whose jobs a signal has removed. Its sender may have meant only other ones.
 func (h *signalHandler) warnOfUnreadTables(before, after Jobs) {
-	stopped := slices.DeleteFunc(before, func(job Job) bool { return slices.ContainsFunc(after, job.IsSame) })
+	stopped := slices.DeleteFunc(before, func(job sourcedb.Job) bool { return slices.ContainsFunc(after, job.IsSame) })
 	if len(stopped) == 0 {
 		return
 	}
@@ -232,7 +233,7 @@ func (h *signalHandler) addJobs(signal *signal) error {
 	}
 
 	var obstacle string
-	jobs = slices.DeleteFunc(jobs, func(job Job) bool {
+	jobs = slices.DeleteFunc(jobs, func(job sourcedb.Job) bool {
 		reason := h.driver.settings.whyNotReplaced(job)
 		obstacle = cmp.Or(obstacle, reason)
 		return reason != ""

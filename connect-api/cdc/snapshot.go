@@ -12,23 +12,24 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
 // FirstJobs returns the jobs for those of the tables that snapshot.include.collection.list has. They are ordered by size
 // if the user has asked for that, and else as table.include.list names them. For table streams it returns the loads that are queued.
-func (d *Driver) FirstJobs(tables []TableID) (jobs Jobs, err error) {
+func (d *Driver) FirstJobs(tables []sourcedb.TableID) (jobs Jobs, err error) {
 	if d.settings.IsReplica {
 		return d.state.ConsistentJobs, nil
 	}
 
-	s, rank := d.settings, map[TableID]int64{}
+	s, rank := d.settings, map[sourcedb.TableID]int64{}
 	for _, id := range tables {
 		if !s.IsInFirstSnapshot(id) {
 			continue
 		}
-		jobs = append(jobs, Job{Table: id})
+		jobs = append(jobs, sourcedb.Job{Table: id})
 
 		if s.SnapshotOrder == "disabled" {
 			rank[id] = int64(slices.IndexFunc(s.includedTables, func(matches Matcher) bool { return matches(id.String()) }))
@@ -40,7 +41,7 @@ func (d *Driver) FirstJobs(tables []TableID) (jobs Jobs, err error) {
 		}
 	}
 
-	slices.SortStableFunc(jobs, func(a, b Job) int { return cmp.Compare(rank[a.Table], rank[b.Table]) })
+	slices.SortStableFunc(jobs, func(a, b sourcedb.Job) int { return cmp.Compare(rank[a.Table], rank[b.Table]) })
 	return jobs, nil
 }
 
@@ -57,7 +58,7 @@ func (d *Driver) AbandonSnapshots(reason error) {
 		return
 	}
 
-	haveSameSignal := func(a, b Job) bool { return a.SignalID == b.SignalID }
+	haveSameSignal := func(a, b sourcedb.Job) bool { return a.SignalID == b.SignalID }
 	for _, job := range slices.CompactFunc(d.state.ConsistentJobs, haveSameSignal) {
 		d.status.signalFailed(job.SignalID, reason)
 	}
@@ -173,9 +174,9 @@ func divideTables(jobs Jobs, tables []TablePlan) iter.Seq[*plannedChunk] {
 			job := &jobs[i]
 			job.UseOrder(table.Order)
 
-			bounds := tableread.BoundFinder{Scan: engineScan{table.Scan}, ChunkRows: table.ChunkRows, HasIntegerKey: table.HasIntegerKey}
+			bounds := tableread.BoundFinder{Scan: table.Scan, ChunkRows: table.ChunkRows, HasIntegerKey: table.HasIntegerKey}
 			for after := job.After; ; {
-				c := &plannedChunk{Chunk: Chunk{After: after}, job: job, table: table.Table, scan: table.Scan, watcher: table.watcher}
+				c := &plannedChunk{Chunk: sourcedb.Chunk{After: after}, job: job, table: table.Table, scan: table.Scan, watcher: table.watcher}
 				c.Last, c.boundErr = bounds.Next(after)
 				if !yield(c) || c.boundErr != nil {
 					return
@@ -202,7 +203,7 @@ func (d *Driver) estimateProgress(jobs Jobs) (progress, error) {
 }
 
 // errorOf returns the JobError for an error in a job.
-func errorOf(job Job, err error) *JobError {
+func errorOf(job sourcedb.Job, err error) *JobError {
 	if failed, ok := errors.AsType[*JobError](err); ok {
 		return failed
 	}
@@ -213,23 +214,23 @@ func errorOf(job Job, err error) *JobError {
 // tables. Nor may any snapshot end at a value that a setting would let it send.
 func (d *Driver) endsOnlyJob(failed *JobError) bool {
 	failure := d.db.Classify(failed)
-	isFinal := (failure == Fatal || failure == Unclear) && !errors.Is(failed, context.Canceled)
+	isFinal := (failure == sourcedb.Fatal || failure == sourcedb.Unclear) && !errors.Is(failed, context.Canceled)
 	return isFinal && failed.Job.SignalID != "" && !IsLoss(failed)
 }
 
 // giveUp tells the user that a job has failed for good. That lasts if consumers have wrong rows until the job is repeated.
 func (d *Driver) giveUp(failed *JobError) {
 	job := failed.Job
-	if job.SignalID != NewTableSignal {
+	if job.SignalID != sourcedb.NewTableSignal {
 		d.status.signalFailed(job.SignalID, fmt.Errorf("the snapshot of table %s is given up: %s", job.Table, failed.cause()))
 	}
 
 	var effect string
 	flag, remedy := "--blocking", connectapi.Remedy{Action: connectapi.ActionResync}
 	switch {
-	case job.SignalID == NewTableSignal:
+	case job.SignalID == sourcedb.NewTableSignal:
 		effect = "the earlier rows of a new table are not sent"
-	case job.SignalID == SchemaChangeSignal && !errors.Is(failed, ErrTableGone):
+	case job.SignalID == sourcedb.SchemaChangeSignal && !errors.Is(failed, ErrTableGone):
 		effect = "a table is not sent again after its schema change"
 	case job.Replaces:
 		effect, flag, remedy.Action = "a table may be truncated and not filled again", "--replace", connectapi.ActionRebuildFromSnapshot
@@ -266,7 +267,7 @@ func SnapshotCommand(connector, table string) string {
 }
 
 // noteJobDone is called when a job has sent all its rows.
-func (d *Driver) noteJobDone(job Job) {
+func (d *Driver) noteJobDone(job sourcedb.Job) {
 	if observer, ok := d.db.(JobObserver); ok {
 		observer.JobDone(job)
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // snapshotWriter makes the events for the rows of a consistent snapshot. It holds each row back until the next one
@@ -12,15 +14,15 @@ type snapshotWriter struct {
 	driver   *Driver
 	progress progress
 
-	held      Row
-	heldTable *Table
+	held      sourcedb.Row
+	heldTable *sourcedb.Table
 	heldChunk *plannedChunk // nil if no row is held
 	heldMark  string        // unless the row turns out to be a last one
 
 	ended []*plannedChunk // whose rows were all sent, except perhaps the held one
 
 	// The source of an event is the same as that of the one before, unless its table or its mark is another.
-	change     Change
+	change     sourcedb.Change
 	changeMark string
 }
 
@@ -32,7 +34,7 @@ func newSnapshotWriter(d *Driver, p progress) *snapshotWriter {
 }
 
 // addRow adds the next row.
-func (w *snapshotWriter) addRow(ctx context.Context, c *plannedChunk, t *Table, row *Row) error {
+func (w *snapshotWriter) addRow(ctx context.Context, c *plannedChunk, t *sourcedb.Table, row *sourcedb.Row) error {
 	mark := "true"
 	switch {
 	case w.heldChunk == nil:
@@ -76,7 +78,7 @@ func (w *snapshotWriter) endChunk(_ context.Context, c *plannedChunk) error {
 func (w *snapshotWriter) truncateIfDue(c *plannedChunk) {
 	if c.job.Replaces && c.After == nil && c.rows == 0 {
 		source := w.driver.db.SnapshotSource(c.job.Table, "false")
-		w.driver.out.addEvent(&Change{Table: c.table, Operation: Truncate, Source: source}, nil)
+		w.driver.out.addEvent(&sourcedb.Change{Table: c.table, Operation: sourcedb.Truncate, Source: source}, nil)
 	}
 }
 
@@ -106,7 +108,7 @@ func (w *snapshotWriter) sendHeldRow(mark string) {
 	}
 
 	if table := w.heldTable; w.change.Table != table || w.changeMark != mark {
-		w.change = Change{Table: table, Operation: Read, After: &w.held, Source: w.driver.db.SnapshotSource(table.ID, mark)}
+		w.change = sourcedb.Change{Table: table, Operation: sourcedb.Read, After: &w.held, Source: w.driver.db.SnapshotSource(table.ID, mark)}
 		w.changeMark = mark
 	}
 

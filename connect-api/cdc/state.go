@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
+	"github.com/penstockio/penstock/internal/pipeline/source"
 )
 
 // SnapshotState is the part of an offset that is about snapshots and signals. The driver and the source both change its
@@ -23,7 +25,7 @@ type signalState struct {
 	Signals  signalCursor  `json:"signals"`
 	IsPaused bool          `json:"paused,omitzero"` // the incremental snapshot
 	Reloads  []reloadCount `json:"reloads,omitempty"`
-	Replica  replicaState  `json:"replica,omitzero"`
+	Replica  source.State  `json:"replica,omitzero"`
 }
 
 // NewSnapshotState returns the state of a connector that starts for the first time.
@@ -62,7 +64,7 @@ func (s *SnapshotState) IsInFirstSnapshot() bool {
 // newTables returns the jobs that a connector has queued by itself.
 func (s *SnapshotState) newTables() Jobs {
 	all := slices.Concat(s.ConsistentJobs, s.IncrementalJobs)
-	return slices.DeleteFunc(all, func(job Job) bool { return job.SignalID != NewTableSignal })
+	return slices.DeleteFunc(all, func(job sourcedb.Job) bool { return job.SignalID != sourcedb.NewTableSignal })
 }
 
 // Encode returns an offset with the state, and with the source's own fields, which are given as to [connectapi.NewOffset].
@@ -128,7 +130,7 @@ const (
 )
 
 // scanDetails returns the details of the notification for a finished job.
-func scanDetails(job Job, result string) map[string]string {
+func scanDetails(job sourcedb.Job, result string) map[string]string {
 	return map[string]string{
 		"scanned_collection": job.Table.String(),
 		"total_rows_scanned": strconv.FormatInt(job.Rows, 10),

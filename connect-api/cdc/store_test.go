@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // document has the field id, and any others.
@@ -26,7 +26,7 @@ type store struct {
 }
 
 type entry struct {
-	operation  cdc.Operation
+	operation  sourcedb.Operation
 	collection string
 	document   document
 }
@@ -40,14 +40,14 @@ func newStore(collections ...string) *store {
 func (s *store) put(collection string, d document) {
 	hasID := func(other document) bool { return other["id"] == d["id"] }
 	if slices.ContainsFunc(s.documentsAt(s.end(), collection), hasID) {
-		s.append(entry{cdc.Update, collection, d})
+		s.append(entry{sourcedb.Update, collection, d})
 	} else {
-		s.append(entry{cdc.Create, collection, d})
+		s.append(entry{sourcedb.Create, collection, d})
 	}
 }
 
 func (s *store) delete(collection, id string) {
-	s.append(entry{cdc.Delete, collection, document{"id": id}})
+	s.append(entry{sourcedb.Delete, collection, document{"id": id}})
 }
 
 func (s *store) append(e entry) {
@@ -92,7 +92,7 @@ func (s *store) documentsAt(position int, collection string) []document {
 	for _, e := range log[:position] {
 		switch {
 		case e.collection != collection:
-		case e.operation == cdc.Delete:
+		case e.operation == sourcedb.Delete:
 			delete(byID, e.document["id"])
 		default:
 			byID[e.document["id"]] = e.document

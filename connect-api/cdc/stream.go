@@ -7,6 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 )
 
@@ -141,7 +142,7 @@ func (d *Driver) sendHeartbeat() error {
 	}
 
 	err := executor.Exec(d.settings.HeartbeatQuery)
-	if failed, ok := errors.AsType[*WaitError](err); ok {
+	if failed, ok := errors.AsType[*sourcedb.WaitError](err); ok {
 		d.timers.heartbeatQuery = time.Now().Add(failed.Pause)
 		d.status.Set(connectapi.Condition{
 			Code:     CodeHeartbeatQueryFailed,

@@ -5,18 +5,17 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/format/avroname"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
-	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 // Selection lists the columns of a table that are read for its keys and values.
 type Selection struct {
-	ID       TableID
+	ID       sourcedb.TableID
 	KeyNames []string // the columns in the keys of events
 
 	// Columns are the indexes of the table's columns that a Row must have, in ascending order.
@@ -43,11 +42,12 @@ type ColumnRules interface {
 // presentNames are the rules of the settings.
 type presentNames struct {
 	settings *Settings
-	id       TableID
+	id       sourcedb.TableID
 	columns  []string
 }
 
 func (r presentNames) Sends(column string) bool { return r.settings.Sends(r.id, column) }
+
 func (r presentNames) Mask(column string) *Mask { return r.settings.MaskOf(r.id, column) }
 
 func (r presentNames) Key(primaryKey []string) []string {
@@ -59,7 +59,7 @@ func (r presentNames) Key(primaryKey []string) []string {
 
 // Select applies the column filters, the masks and message.key.columns to a table. Columns without a name are never
 // selected. If r is nil, the settings apply as they are.
-func (s *Settings) Select(id TableID, columns, primaryKey []string, r ColumnRules) Selection {
+func (s *Settings) Select(id sourcedb.TableID, columns, primaryKey []string, r ColumnRules) Selection {
 	if r == nil {
 		r = presentNames{s, id, columns}
 	}
@@ -101,7 +101,7 @@ func (s *Settings) Select(id TableID, columns, primaryKey []string, r ColumnRule
 }
 
 // ConfiguredKey returns those columns of a table that message.key.columns names, in the order of the key.
-func (s *Settings) ConfiguredKey(table TableID, columns []string) []string {
+func (s *Settings) ConfiguredKey(table sourcedb.TableID, columns []string) []string {
 	var key []string
 	for _, rule := range s.keyRules {
 		if !rule.table(table.String()) {
@@ -118,32 +118,13 @@ func (s *Settings) ConfiguredKey(table TableID, columns []string) []string {
 	return key
 }
 
-// Column describes a selected column.
-type Column struct {
-	Name     string
-	Schema   *connectapi.Schema
-	TypeName string // in the database, such as INT UNSIGNED
-	Length   int    // negative: none
-	Scale    int    // negative: none
-	Comment  string
-	IsText   bool // its type is one of characters, so it can be masked
-
-	// These are only for table streams, whose columns have the same fields.
-	Dimensions     int
-	IsPoint        bool
-	NeedsOriginals bool
-	Inputs         []string
-}
-
-// Table makes the keys and values for one definition of a table, or for the documents that have the same fields. It does
-// not change, so it is safe for concurrent use.
-type Table struct {
+// eventTable makes the keys and values of the events of a [sourcedb.Table], whose Encoder it is. It does not change, so it is safe
+// for concurrent use.
+type eventTable struct {
 	Selection
 
 	name         string // of ID
-	columns      []Column
-	layout       tableread.Layout // the columns, for the pipeline engine
-	source       *connectapi.Schema
+	columns      []sourcedb.Column
 	fields       []field
 	isWholeRow   bool // a row is a value as it is: no column is left out or masked
 	isCollection bool // see NewCollectionTable
@@ -151,6 +132,24 @@ type Table struct {
 	events     *connectapi.Route
 	tombstones *connectapi.Route
 	truncates  *connectapi.Route
+}
+
+// eventsOf returns the encoder of a table that [Settings.NewTable] or [Settings.NewCollectionTable] has made.
+func eventsOf(t *sourcedb.Table) *eventTable { return t.Encoder.(*eventTable) }
+
+// SelectionOf returns the selection from which [Settings.NewTable] has made a table.
+func SelectionOf(t *sourcedb.Table) Selection { return eventsOf(t).Selection }
+
+// describe returns the table for the source. source is the schema of the events' source block.
+func (t *eventTable) describe(source *connectapi.Schema) *sourcedb.Table {
+	return &sourcedb.Table{
+		ID:           t.ID,
+		KeyNames:     t.KeyNames,
+		Columns:      t.Columns,
+		Described:    t.columns,
+		SourceSchema: source,
+		Encoder:      t,
+	}
 }
 
 // field is a column in the values of events.
@@ -163,18 +162,16 @@ type field struct {
 
 // NewTable returns a table with the selected columns. source is the schema of the events' source block. It returns an error if
 // a setting hides a column of the key, or masks a column that is not text.
-func (s *Settings) NewTable(selection Selection, columns []Column, source *connectapi.Schema) (*Table, error) {
+func (s *Settings) NewTable(selection Selection, columns []sourcedb.Column, source *connectapi.Schema) (*sourcedb.Table, error) {
 	if len(columns) != len(selection.Columns) {
 		return nil, fmt.Errorf("%d columns are selected, but %d are described", len(selection.Columns), len(columns))
 	}
-	t := &Table{
+	t := &eventTable{
 		Selection:  selection,
 		name:       selection.ID.String(),
 		columns:    slices.Clone(columns),
-		source:     source,
 		isWholeRow: len(selection.value) == len(columns),
 	}
-	t.layout.Fields = convertAll(columns, func(c Column) tableread.Field { return tableread.Field{Name: c.Name, Schema: c.Schema} })
 	topic := s.TopicOf(t.ID)
 	name := avroname.AdjustFull(s.SchemaNames, topic)
 
@@ -206,11 +203,11 @@ func (s *Settings) NewTable(selection Selection, columns []Column, source *conne
 	t.events = connectapi.NewRoute(topic, key, envelope)
 	t.tombstones = connectapi.NewRoute(topic, key, nil)
 	t.truncates = connectapi.NewRoute(topic, nil, envelope)
-	return t, s.Err()
+	return t.describe(source), s.Err()
 }
 
 // addFields fills t.fields, and returns their schema.
-func (s *Settings) addFields(t *Table, schemaName string, columns []Column) (*connectapi.Schema, error) {
+func (s *Settings) addFields(t *eventTable, schemaName string, columns []sourcedb.Column) (*connectapi.Schema, error) {
 	value := connectapi.NewStruct(schemaName + ".Value").Optional()
 	names := fieldNames{s.FieldNames, map[string]string{}}
 
@@ -239,7 +236,7 @@ func (s *Settings) addFields(t *Table, schemaName string, columns []Column) (*co
 
 // checkHiding returns an error if events would show a value that a setting hides. Keys are never masked, since rows would then
 // share keys, or move to other partitions. And a mask has no value to send for a type other than text.
-func (s *Settings) checkHiding(t *Table) error {
+func (s *Settings) checkHiding(t *eventTable) error {
 	const keyAdvice = "is in the key of events, where it would be sent in clear. Choose another key with message.key.columns"
 	refuse := func(key string, i int, problem string) error {
 		return connectapi.ConfigErrorf(key, "%s hides the column %s.%s, which %s", key, t.name, t.columns[i].Name, problem)
@@ -269,8 +266,8 @@ func (s *Settings) checkHiding(t *Table) error {
 }
 
 // keySchema returns nil if the table has no key.
-func (s *Settings) keySchema(t *Table, schemaName string, columns []Column) (*connectapi.Schema, error) {
-	if !t.HasKey() {
+func (s *Settings) keySchema(t *eventTable, schemaName string, columns []sourcedb.Column) (*connectapi.Schema, error) {
+	if len(t.key) == 0 {
 		return nil, nil
 	}
 
@@ -282,40 +279,21 @@ func (s *Settings) keySchema(t *Table, schemaName string, columns []Column) (*co
 }
 
 // schemaOf returns the schema of a column, with its type in the database if the user has asked for that.
-func (s *Settings) schemaOf(t *Table, column *Column) *connectapi.Builder {
+func (s *Settings) schemaOf(t *eventTable, column *sourcedb.Column) *connectapi.Builder {
 	schema := column.Schema.Builder()
 	if !s.propagatesColumn(t.name+"."+column.Name) && !s.propagatesType(t.name+"."+column.TypeName) {
 		return schema
 	}
 
-	withSourceType(schema, column)
+	column.AddSourceType(schema)
 	if column.Comment != "" {
-		schema.Parameter(sourceColumnPrefix+"comment", column.Comment)
+		schema.Parameter(sourcedb.SourceColumnPrefix+"comment", column.Comment)
 	}
-	return schema.Parameter(sourceColumnPrefix+"name", column.Name)
-}
-
-const sourceColumnPrefix = "__debezium.source.column."
-
-// withSourceType adds the type that a column has in the database to its schema.
-func withSourceType(schema *connectapi.Builder, column *Column) *connectapi.Builder {
-	schema.Parameter(sourceColumnPrefix+"type", column.TypeName)
-	if column.Length >= 0 {
-		schema.Parameter(sourceColumnPrefix+"length", strconv.Itoa(column.Length))
-	}
-	if column.Scale >= 0 {
-		schema.Parameter(sourceColumnPrefix+"scale", strconv.Itoa(column.Scale))
-	}
-	return schema
-}
-
-// HasKey reports whether the table's events have keys.
-func (t *Table) HasKey() bool {
-	return len(t.key) > 0
+	return schema.Parameter(sourcedb.SourceColumnPrefix+"name", column.Name)
 }
 
 // appendValue appends a row as the field before or after. Nil is null.
-func (t *Table) appendValue(dst []byte, row *Row) []byte {
+func (t *eventTable) appendValue(dst []byte, row *sourcedb.Row) []byte {
 	if row == nil {
 		return connectapi.AppendNull(dst)
 	}
@@ -334,7 +312,7 @@ func (t *Table) appendValue(dst []byte, row *Row) []byte {
 }
 
 // appendUnavailableHeader adds the header that lists the fields whose values the log has left out, if there are any.
-func (t *Table) appendUnavailableHeader(headers []outbox.Header, row *Row) []outbox.Header {
+func (t *eventTable) appendUnavailableHeader(headers []outbox.Header, row *sourcedb.Row) []outbox.Header {
 	var names []string
 	for _, f := range t.fields {
 		if slices.Contains(row.Unavailable, f.column) {
@@ -372,14 +350,14 @@ func (f field) append(dst, encoded []byte) []byte {
 	return connectapi.AppendBytes(dst, value)
 }
 
-func appendColumns(dst []byte, row *Row, columns []int) []byte {
+func appendColumns(dst []byte, row *sourcedb.Row, columns []int) []byte {
 	for _, column := range columns {
 		dst = append(dst, row.Value(column)...)
 	}
 	return dst
 }
 
-func haveEqualColumns(a, b *Row, columns []int) bool {
+func haveEqualColumns(a, b *sourcedb.Row, columns []int) bool {
 	for _, column := range columns {
 		if !bytes.Equal(a.Value(column), b.Value(column)) {
 			return false

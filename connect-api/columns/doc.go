@@ -2,7 +2,7 @@
 //
 // An encoded row has to be walked by everyone who needs one of its values, and it has times and decimals as texts and byte strings. A
 // source that decodes its database's protocol straight into a [Batch] saves that work, and a target can check and encode each [Vector]
-// in one loop. A source fills a batch as a cdc.ColumnScan, and a target takes it as a replica.ColumnWriter.
+// in one loop. A source fills a batch as a sourcedb.ColumnScan, and a target takes it as a replica.ColumnWriter.
 //
 // Vectors have Arrow's memory layout for 64-bit numbers and for binary values, except that a validity bitmap may end after the last
 // null. The [Form] of a vector follows from the type of its column, and every type has one.

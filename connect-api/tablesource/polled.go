@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/polling"
 )
@@ -75,9 +76,9 @@ func (s *system) polled(namespace string) *polling.System {
 // polledSession is the [polling.Session]. It needs no transactions, since Read checks the definition of its table.
 type polledSession struct{ *session }
 
-func (*polledSession) Begin(context.Context, ...cdc.Scan) error { return nil }
-func (*polledSession) End() error                               { return nil }
-func (s *polledSession) Close()                                 { s.close() }
+func (*polledSession) Begin(context.Context, ...sourcedb.Scan) error { return nil }
+func (*polledSession) End() error                                    { return nil }
+func (s *polledSession) Close()                                      { s.close() }
 
 func (s *polledSession) BlocksWriters(ctx context.Context) string {
 	if blocker, ok := s.source.(WriteBlocker); ok {
@@ -135,7 +136,7 @@ func (s *polledSession) Describe(_ context.Context, o polling.Object) (*polling.
 
 	whole := polledScan{scan{d, s.session, s.session}, o}
 	t := &polling.Table{Encoding: d.encoding, Key: d.Key, Size: tablescan.Size{Rows: d.EstimatedRows, Bytes: -1}}
-	t.RangeScan = cdc.RangeScan{Scan: whole, Order: d.shape, Rows: rangeRows}
+	t.RangeScan = sourcedb.RangeScan{Scan: whole, Order: d.shape, Rows: rangeRows}
 	if reader, ok := s.source.(CursorReader); ok {
 		t.Scan = cursorScan{whole, reader}
 	}
@@ -157,7 +158,7 @@ type polledScan struct {
 	object polling.Object
 }
 
-func (s polledScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s polledScan) Read(ctx context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	err := s.scan.Read(ctx, c, emit)
 	if misfit, ok := errors.AsType[*MisfitError](err); ok {
 		return misfit.ForRanges(s.object)
@@ -187,7 +188,7 @@ func (s cursorScan) IsIndexed(ctx context.Context, column string) (bool, error) 
 	return s.cursors.IsIndexed(ctx, s.definition.Table, column)
 }
 
-func (s cursorScan) ReadFrom(ctx context.Context, column, lowest string, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s cursorScan) ReadFrom(ctx context.Context, column, lowest string, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	return s.encodeAll(ctx, emit, func(each func(Row) error) error {
 		return s.cursors.ReadFrom(ctx, s.definition.Table, column, lowest, each)
 	})

@@ -10,18 +10,19 @@ import (
 	"unicode/utf8"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // rangeRows is the most rows that a range is meant to have.
 const rangeRows = 50_000
 
-// scan is the [cdc.Scan] of a table. It has two different sessions if its methods run at the same time.
+// scan is the [sourcedb.Scan] of a table. It has two different sessions if its methods run at the same time.
 type scan struct {
 	definition       *definition
 	splitter, reader *session
 }
 
-func (s scan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+func (s scan) NextBound(within sourcedb.Chunk, rows int) (sourcedb.Bound, error) {
 	splitter, canSplit := s.splitter.source.(Splitter)
 	if !canSplit || s.splitter.isFrozenInLog || len(s.definition.Key) == 0 {
 		return nil, nil
@@ -34,18 +35,18 @@ func (s scan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
 	if slices.Equal(key, Key(within.After)) || !utf8.ValidString(strings.Join(key, ",")) {
 		return nil, errors.New("the source's next key is the same as the last one, or is not UTF-8")
 	}
-	return cdc.Bound(key), nil
+	return sourcedb.Bound(key), nil
 }
 
-func (s scan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s scan) Read(ctx context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	return s.encodeAll(ctx, emit, func(each func(Row) error) error {
 		return s.reader.source.Read(ctx, s.definition.Table, Range{After: Key(c.After), Last: Key(c.Last)}, each)
 	})
 }
 
 // encodeAll calls emit with the rows of a read.
-func (s scan) encodeAll(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error, read func(each func(Row) error) error) error {
-	var encoded cdc.Row
+func (s scan) encodeAll(ctx context.Context, emit func(*sourcedb.Table, *sourcedb.Row) error, read func(each func(Row) error) error) error {
+	var encoded sourcedb.Row
 	var rowErr error
 	d := s.definition
 	err := read(func(row Row) error {
@@ -58,43 +59,43 @@ func (s scan) encodeAll(ctx context.Context, emit func(*cdc.Table, *cdc.Row) err
 }
 
 // beginAfter begins a snapshot that has all transactions up to a place.
-func (s *session) beginAfter(streamed cdc.Place) (cdc.Place, error) {
+func (s *session) beginAfter(streamed sourcedb.Place) (sourcedb.Place, error) {
 	at, err := s.log.BeginSnapshot(s.ctx)
 	switch {
 	case err != nil:
 	case at.Log != streamed.Log:
-		err = cdc.ErrOtherLog
+		err = sourcedb.ErrOtherLog
 	case !at.place().Covers(streamed):
-		err = &cdc.WaitError{Reason: "a snapshot of the source lacks changes that its log already has", Pause: time.Second}
+		err = &sourcedb.WaitError{Reason: "a snapshot of the source lacks changes that its log already has", Pause: time.Second}
 	}
 	return at.place(), err
 }
 
-// rangeSession is the [cdc.RangeSession].
+// rangeSession is the [sourcedb.RangeSession].
 type rangeSession struct {
 	*session
-	streamed cdc.Place // where the task was when it described the tables that are open
+	streamed sourcedb.Place // where the task was when it described the tables that are open
 }
 
-func (s *system) openRanges(ctx context.Context, _ *cdc.Status) (cdc.RangeSession, error) {
+func (s *system) openRanges(ctx context.Context, _ *cdc.Status) (sourcedb.RangeSession, error) {
 	session, err := s.connect(ctx)
 	return &rangeSession{session: session}, err
 }
 
-func (s *rangeSession) Open(_ context.Context, t cdc.RangeTable) (cdc.RangeScan, error) {
+func (s *rangeSession) Open(_ context.Context, t sourcedb.RangeTable) (sourcedb.RangeScan, error) {
 	d, err := s.describeAs(t.ID, t.Note)
 	if err != nil {
-		return cdc.RangeScan{}, err
+		return sourcedb.RangeScan{}, err
 	}
 	s.streamed = t.Place
-	return cdc.RangeScan{Scan: scan{d, s.session, s.session}, Order: d.shape, Rows: rangeRows}, nil
+	return sourcedb.RangeScan{Scan: scan{d, s.session, s.session}, Order: d.shape, Rows: rangeRows}, nil
 }
 
-func (s *rangeSession) Begin(ctx context.Context, one cdc.RangeScan) (cdc.Place, error) {
-	return s.BeginExact(ctx, []cdc.RangeScan{one})
+func (s *rangeSession) Begin(ctx context.Context, one sourcedb.RangeScan) (sourcedb.Place, error) {
+	return s.BeginExact(ctx, []sourcedb.RangeScan{one})
 }
 
-func (s *rangeSession) BeginExact(_ context.Context, scans []cdc.RangeScan) (cdc.Place, error) {
+func (s *rangeSession) BeginExact(_ context.Context, scans []sourcedb.RangeScan) (sourcedb.Place, error) {
 	place, err := s.beginAfter(s.streamed)
 	for i := 0; i < len(scans) && err == nil; i++ {
 		d := scans[i].Scan.(scan).definition
@@ -103,16 +104,16 @@ func (s *rangeSession) BeginExact(_ context.Context, scans []cdc.RangeScan) (cdc
 	return place, err
 }
 
-func (s *rangeSession) End() error                     { return s.log.EndSnapshot(s.ctx) }
-func (s *rangeSession) Classify(err error) cdc.Failure { return classify(err) }
-func (s *rangeSession) Close()                         { s.close() }
+func (s *rangeSession) End() error                          { return s.log.EndSnapshot(s.ctx) }
+func (s *rangeSession) Classify(err error) sourcedb.Failure { return classify(err) }
+func (s *rangeSession) Close()                              { s.close() }
 
-// PrepareRead implements [cdc.TableReader]. The function reads the whole table, and the engine picks the rows that it needs.
-func (t *task) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
+// PrepareRead implements [sourcedb.TableReader]. The function reads the whole table, and the engine picks the rows that it needs.
+func (t *task) PrepareRead(r sourcedb.TableRead) (sourcedb.ReadFunc, error) {
 	known, _ := t.replicator.Known(r.Table, 0)
 	streamed := t.Place()
 
-	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
+	return func(ctx context.Context, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 		session, err := t.system.connect(ctx)
 		if err != nil {
 			return err
@@ -126,6 +127,6 @@ func (t *task) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 		if err != nil {
 			return err
 		}
-		return scan{definition: d, reader: session}.Read(ctx, cdc.Chunk{}, emit)
+		return scan{definition: d, reader: session}.Read(ctx, sourcedb.Chunk{}, emit)
 	}, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
@@ -46,31 +47,33 @@ func (s *system) connect(ctx context.Context) (*session, error) {
 
 func (s *session) close() { _ = s.source.Close() } // it has written nothing
 
-func classify(err error) cdc.Failure {
+func classify(err error) sourcedb.Failure {
 	switch kind := connectapi.KindOf(err); {
 	case errors.Is(err, ErrChanged):
-		return cdc.Outdated
+		return sourcedb.Outdated
 	case kind == connectapi.Transient, kind == connectapi.NotConnected:
-		return cdc.Transient
+		return sourcedb.Transient
 	}
-	return cdc.Fatal
+	return sourcedb.Fatal
 }
 
-func (p Position) place() cdc.Place { return cdc.Place{Log: p.Log, Offset: uint64(p.Offset)} }
+func (p Position) place() sourcedb.Place { return sourcedb.Place{Log: p.Log, Offset: uint64(p.Offset)} }
 
-func idOf(name Name) cdc.TableID { return cdc.TableID{Namespace: name.Namespace, Name: name.Table} }
+func idOf(name Name) sourcedb.TableID {
+	return sourcedb.TableID{Namespace: name.Namespace, Name: name.Table}
+}
 
 // catalog has the tables as they are at a position.
 type catalog struct {
 	position   Position
 	readAt     time.Time
-	tables     map[cdc.TableID]*definition
-	uncaptured []cdc.TableID
+	tables     map[sourcedb.TableID]*definition
+	uncaptured []sourcedb.TableID
 }
 
 // beginWithCatalog begins a snapshot, and describes its captured tables.
 func (s *session) beginWithCatalog() (_ *catalog, err error) {
-	c := &catalog{readAt: time.Now(), tables: map[cdc.TableID]*definition{}}
+	c := &catalog{readAt: time.Now(), tables: map[sourcedb.TableID]*definition{}}
 	if c.position, err = s.log.BeginSnapshot(s.ctx); err != nil {
 		return nil, fmt.Errorf("beginning a snapshot: %w", err)
 	}
@@ -93,7 +96,7 @@ func (s *session) beginWithCatalog() (_ *catalog, err error) {
 		switch d, err := s.describe(id); {
 		case err == nil:
 			c.tables[id] = d
-		case classify(err) != cdc.Transient && s.ctx.Err() == nil: // the next catalog shows what has become of a changed table
+		case classify(err) != sourcedb.Transient && s.ctx.Err() == nil: // the next catalog shows what has become of a changed table
 			c.tables[id] = &definition{problem: fmt.Sprintf("%.1000s", err)}
 		default:
 			return nil, err
@@ -105,7 +108,7 @@ func (s *session) beginWithCatalog() (_ *catalog, err error) {
 // definition is a table as the engine needs it.
 type definition struct {
 	Table
-	encoding *cdc.Table
+	encoding *sourcedb.Table
 	shape    string // a digest of its columns and its key
 	note     string // the shape and a digest of the revision; the engine stores it
 
@@ -115,7 +118,7 @@ type definition struct {
 // noOrigin is the schema of the source block of events, which are never sent.
 var noOrigin = connectapi.NewStruct("Source").MustBuild()
 
-func (s *session) describe(id cdc.TableID) (*definition, error) {
+func (s *session) describe(id sourcedb.TableID) (*definition, error) {
 	name := Name{Namespace: id.Namespace, Table: id.Name}
 	t, err := s.source.Describe(s.ctx, name)
 	if err != nil {
@@ -132,11 +135,11 @@ func newDefinition(settings *cdc.Settings, t Table) (_ *definition, err error) {
 		return nil, err
 	}
 
-	var described []cdc.Column
+	var described []sourcedb.Column
 	var schemas []tablestream.Schema
 	var ids []string
 	for _, c := range t.Columns {
-		described = append(described, cdc.Column{Name: c.Name, Schema: c.Schema, Length: -1, Scale: -1, Inputs: c.Inputs})
+		described = append(described, sourcedb.Column{Name: c.Name, Schema: c.Schema, Length: -1, Scale: -1, Inputs: c.Inputs})
 		schemas = append(schemas, tablestream.Schema{Schema: c.Schema})
 		ids = append(ids, c.ID)
 	}
@@ -148,7 +151,7 @@ func newDefinition(settings *cdc.Settings, t Table) (_ *definition, err error) {
 }
 
 // describeAs returns the definition of a table, or [ErrChanged] if that is not the one that the engine has a note of.
-func (s *session) describeAs(id cdc.TableID, note string) (*definition, error) {
+func (s *session) describeAs(id sourcedb.TableID, note string) (*definition, error) {
 	d, err := s.describe(id)
 	if err == nil && d.note != note {
 		return nil, ErrChanged
@@ -164,7 +167,7 @@ func (t Table) columnNames() (names []string) {
 }
 
 // encode encodes a row into dst. Unless only is nil, the columns that it does not name get no value.
-func (d *definition) encode(dst *cdc.Row, row Row, only []string) (err error) {
+func (d *definition) encode(dst *sourcedb.Row, row Row, only []string) (err error) {
 	if len(row) != len(d.Columns) {
 		return fmt.Errorf("a row has %d values for %d columns", len(row), len(d.Columns))
 	}

@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -44,7 +45,7 @@ func (t *task) await(c *catalog) error {
 	return nil
 }
 
-// FindEnd implements [cdc.EndFinder]. The end is reached when a catalog is applied that was read after the call.
+// FindEnd implements [sourcedb.EndFinder]. The end is reached when a catalog is applied that was read after the call.
 func (t *task) FindEnd() (func() (bool, error), error) {
 	wanted := t.appliedCatalogs + 1
 	if t.ahead != nil {
@@ -148,7 +149,7 @@ func (t *task) add(c *Change) error {
 		return errors.New("a change has no row, or only a part of the old row although its table has no key")
 	}
 
-	change := cdc.Change{Table: d.encoding, IsBeforePartial: c.IsBeforePartial}
+	change := sourcedb.Change{Table: d.encoding, IsBeforePartial: c.IsBeforePartial}
 	if c.Before != nil {
 		var only []string
 		if c.IsBeforePartial {

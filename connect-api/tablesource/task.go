@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
 
@@ -31,18 +32,18 @@ type task struct {
 	position Position
 	state    cdc.SnapshotState
 
-	tables          map[cdc.TableID]*definition // those that are known to be as the engine has them
-	ahead           *catalog                    // that the stream has yet to reach; nil if there is none
-	checkAt         time.Time                   // when the catalog is read next
+	tables          map[sourcedb.TableID]*definition // those that are known to be as the engine has them
+	ahead           *catalog                         // that the stream has yet to reach; nil if there is none
+	checkAt         time.Time                        // when the catalog is read next
 	appliedCatalogs int
 
 	unsent        []Transaction
-	committed     time.Time // of the last transaction; zero when the log has no more
-	before, after cdc.Row   // reused
+	committed     time.Time    // of the last transaction; zero when the log has no more
+	before, after sourcedb.Row // reused
 }
 
 func (s *system) newTask(ctx context.Context, host connectapi.SourceContext) (*task, error) {
-	t := &task{system: s, state: cdc.NewSnapshotState(), tables: map[cdc.TableID]*definition{}}
+	t := &task{system: s, state: cdc.NewSnapshotState(), tables: map[sourcedb.TableID]*definition{}}
 	if offset := host.Committed()[s.settings.Partition()]; offset != "" {
 		log, logErr := offset.Text("log")
 		at, err := offset.Int64("offset")
@@ -93,18 +94,18 @@ func (t *task) Connect(ctx context.Context) (err error) {
 	return err
 }
 
-func (t *task) Disconnect()                    { t.session.close() }
-func (t *task) Classify(err error) cdc.Failure { return classify(err) }
-func (t *task) Place() cdc.Place               { return t.position.place() }
+func (t *task) Disconnect()                         { t.session.close() }
+func (t *task) Classify(err error) sourcedb.Failure { return classify(err) }
+func (t *task) Place() sourcedb.Place               { return t.position.place() }
 
 func (t *task) Position() string {
 	return fmt.Sprintf("%s:%d", t.position.Log, t.position.Offset)
 }
 
-func (t *task) Tables() ([]cdc.TableID, error)            { return slices.Collect(maps.Keys(t.tables)), nil }
-func (t *task) SnapshotSource(cdc.TableID, string) []byte { return nil }
+func (t *task) Tables() ([]sourcedb.TableID, error)            { return slices.Collect(maps.Keys(t.tables)), nil }
+func (t *task) SnapshotSource(sourcedb.TableID, string) []byte { return nil }
 
-func (t *task) EstimateRows(id cdc.TableID) (int64, error) {
+func (t *task) EstimateRows(id sourcedb.TableID) (int64, error) {
 	if d := t.tables[id]; d != nil {
 		return max(d.EstimatedRows, 0), nil
 	}
@@ -122,10 +123,10 @@ func (t *task) Checkpoint() cdc.Checkpoint {
 func (t *task) define(c *catalog) {
 	t.tables, t.ahead = c.tables, nil
 	t.appliedCatalogs++
-	t.replicator.DropUnless(func(id cdc.TableID, _ uint32) bool { return c.tables[id] != nil })
+	t.replicator.DropUnless(func(id sourcedb.TableID, _ uint32) bool { return c.tables[id] != nil })
 
-	var changed []cdc.TableID
-	byName := func(a, b cdc.TableID) int { return strings.Compare(a.String(), b.String()) }
+	var changed []sourcedb.TableID
+	byName := func(a, b sourcedb.TableID) int { return strings.Compare(a.String(), b.String()) }
 	for _, id := range slices.SortedFunc(maps.Keys(c.tables), byName) {
 		d := c.tables[id]
 		known, isKnown := t.replicator.Known(id, 0)
@@ -133,10 +134,10 @@ func (t *task) define(c *catalog) {
 			continue
 		}
 
-		v := cdc.Version{ID: id, Table: d.encoding, Key: d.Key, Note: d.note, Problem: d.problem, IsGuessed: true}
+		v := sourcedb.Version{ID: id, Table: d.encoding, Key: d.Key, Note: d.note, Problem: d.problem, IsGuessed: true}
 		v.IsRewritten = !strings.HasPrefix(known.Note, d.shape) // within an epoch, a name must stay the same column
 		for _, column := range d.Columns {
-			v.Columns = append(v.Columns, cdc.ColumnVersion{ID: cmp.Or(column.ID, column.Name), Name: column.Name})
+			v.Columns = append(v.Columns, sourcedb.ColumnVersion{ID: cmp.Or(column.ID, column.Name), Name: column.Name})
 		}
 
 		t.replicator.Define(v)
@@ -152,14 +153,14 @@ func (t *task) define(c *catalog) {
 }
 
 // DefineForPlan implements [cdc.Planner].
-func (t *task) DefineForPlan(context.Context) (cdc.Inventory, error) {
+func (t *task) DefineForPlan(context.Context) (sourcedb.Inventory, error) {
 	c, err := t.session.beginWithCatalog()
 	if err != nil {
-		return cdc.Inventory{}, err
+		return sourcedb.Inventory{}, err
 	}
 	t.define(c)
 
-	inventory := cdc.Inventory{Sizes: map[cdc.TableID]tablescan.Size{}, Uncaptured: c.uncaptured}
+	inventory := sourcedb.Inventory{Sizes: map[sourcedb.TableID]tablescan.Size{}, Uncaptured: c.uncaptured}
 	for id, d := range c.tables {
 		inventory.Sizes[id] = tablescan.Size{Rows: cmp.Or(d.EstimatedRows, -1), Bytes: -1}
 	}

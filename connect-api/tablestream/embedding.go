@@ -18,7 +18,7 @@ const DigestSuffix = "_digest"
 
 // Vector describes an embedding of a table.
 type Vector struct {
-	Model      string `json:"model"` // its name in [ModelsKey]
+	Model      string `json:"model"` // its name in streamspec.ModelsKey
 	ModelID    string `json:"model_id"`
 	Dimensions int    `json:"dimensions"`
 }

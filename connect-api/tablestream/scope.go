@@ -12,7 +12,7 @@ const maxScopeShards, maxScopeSpans = 1000, 100
 // Scope is a set of rows that a source and a target can both tell by their values. A row belongs to it if it has one of the
 // Shards, and its Column has one of the Values. The zero value has all rows. A scope is never changed.
 type Scope struct {
-	Shards []string `json:"shards,omitempty"` // sorted values of [ShardColumn]; none: any
+	Shards []string `json:"shards,omitempty"` // sorted values of streamspec.ShardColumn; none: any
 	Column string   `json:"column,omitempty"` // the ID of a column with integers, dates or timestamps; empty: Values is not used
 	Values
 

@@ -13,7 +13,7 @@ const (
 const MaxStructureBytes = 768 << 10
 
 // Structure is the full schema of a table: what its [Definition] does not say of its types, and its defaults, indexes,
-// constraints and comments. With [FullSchema], it is the data of the records that describe the table or begin its load.
+// constraints and comments. With streamspec.FullSchema, it is the data of the records that describe the table or begin its load.
 //
 // It comes from the source's catalog, and not from the log. So unlike a definition it is not that of one position (S8).
 // Columns are named as in the definition. All SQL is as the source's server prints it.
@@ -185,7 +185,7 @@ type Omission struct {
 	Object string `json:"object"` // such as "trigger audit"
 	Reason string `json:"reason"` // a clause that follows "because"
 
-	IsOfDatabase bool `json:"of_database,omitempty"` // a target with [DatabaseSchema] gets it at the cutover
+	IsOfDatabase bool `json:"of_database,omitempty"` // a target with streamspec.DatabaseSchema gets it at the cutover
 }
 
 // Column returns the details of a column, or nil. The structure may be nil.

@@ -5,14 +5,14 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // nextVersion returns the version of a table that is described.
 //
 // A table has the columns of all its files. So when newer files have a column under another name, the table only gains one.
 // The version names the columns that those files lack, since the rules may hide or list them.
-func (t *tables) nextVersion(next *table) cdc.Version {
+func (t *tables) nextVersion(next *table) sourcedb.Version {
 	v := next.version()
 	known, _ := t.replicas.Known(next.id, 0)
 	if len(known.Columns) == 0 {

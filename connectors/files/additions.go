@@ -11,6 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // If a table has only gained files, and they bring no other columns, their rows are sent as inserts, without a load.
@@ -73,15 +74,15 @@ func (t *tables) findAddition(next *table, before note) *addition {
 	if t.describe(next) != nil || !next.schema.Equal(before.Schema.Schema) || !old.readsLike(next) {
 		return nil
 	}
-	if a.read(t.settings)(t.ctx, func(*cdc.Table, *cdc.Row) error { return nil }) != nil || t.checkKey(next) != nil {
+	if a.read(t.settings)(t.ctx, func(*sourcedb.Table, *sourcedb.Row) error { return nil }) != nil || t.checkKey(next) != nil {
 		return nil
 	}
 	return a
 }
 
 // isStreaming reports whether the targets have a table, and take its changes.
-func (t *tables) isStreaming(id cdc.TableID) bool {
-	return t.replicas.Wants(id, 0) && !slices.ContainsFunc(t.replicas.Jobs(), func(job cdc.Job) bool { return job.Table == id })
+func (t *tables) isStreaming(id sourcedb.TableID) bool {
+	return t.replicas.Wants(id, 0) && !slices.ContainsFunc(t.replicas.Jobs(), func(job sourcedb.Job) bool { return job.Table == id })
 }
 
 // readsLike reports whether the files of a table have the same rows as part of a larger table that is described.
@@ -94,7 +95,7 @@ func (t *table) readsLike(larger *table) bool {
 }
 
 // read returns the function that reads the new files.
-func (a *addition) read(s *settings) cdc.ReadFunc {
+func (a *addition) read(s *settings) sourcedb.ReadFunc {
 	added := *a.next
 	added.files = a.added
 	return scan{s, &added}.readFiles
@@ -109,7 +110,7 @@ func (t *tables) sendAdditions(additions []*addition) error {
 	for _, a := range additions {
 		_, n := t.known(a.next.id)
 		n.Digest = ""
-		t.replicas.Define(cdc.Version{ID: a.next.id, Note: n.String()})
+		t.replicas.Define(sourcedb.Version{ID: a.next.id, Note: n.String()})
 	}
 	if err := t.storeOffset(); err != nil {
 		return err
@@ -129,7 +130,7 @@ func (t *tables) sendAdditions(additions []*addition) error {
 		}
 
 		t.use(a.next)
-		t.replicas.Define(cdc.Version{ID: a.next.id, Note: a.next.note().String()})
+		t.replicas.Define(sourcedb.Version{ID: a.next.id, Note: a.next.note().String()})
 		t.driver.Status().Log().Info("files are added", "table", a.next.id.String(), "rows", rows, "files", len(a.added))
 	}
 	return t.driver.Writer().Flush(t.ctx)

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
 )
 
@@ -19,7 +19,7 @@ import (
 
 // listing is a folder as the tables of a pipeline.
 type listing struct {
-	tables map[cdc.TableID][]inboxFile
+	tables map[sourcedb.TableID][]inboxFile
 	unread []unreadFile
 
 	// unopened has the containers whose parts are not known, such as those that are half-written. Each has its problem.
@@ -65,8 +65,8 @@ func describePart(p filereader.Part) (text string) {
 	return text
 }
 
-func (s *settings) tableID(name string) cdc.TableID {
-	return cdc.TableID{Namespace: cmp.Or(s.Namespace, path.Base(s.location)), Name: name}
+func (s *settings) tableID(name string) sourcedb.TableID {
+	return sourcedb.TableID{Namespace: cmp.Or(s.Namespace, path.Base(s.location)), Name: name}
 }
 
 // topOf returns the first element of a path. If that is a file, it is returned without its extensions.
@@ -90,7 +90,7 @@ func (in *inbox) listTables(ctx context.Context) (*listing, error) {
 		return nil, err
 	}
 
-	l := &listing{tables: map[cdc.TableID][]inboxFile{}, unread: in.unread}
+	l := &listing{tables: map[sourcedb.TableID][]inboxFile{}, unread: in.unread}
 	var containers []inboxFile
 	known := in.contents
 	in.contents = map[fileVersion]contents{}

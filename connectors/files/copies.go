@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
@@ -35,7 +35,7 @@ func (s *settings) keptPath(f inboxFile, extension string) string {
 
 // profilePath returns where the profile of a table's file is kept. A profile counts rows, and between two plans a copy may
 // learn that the empty lines of a file with one column are none.
-func (s *settings) profilePath(id cdc.TableID, f inboxFile) string {
+func (s *settings) profilePath(id sourcedb.TableID, f inboxFile) string {
 	if s.keepsEmptyRows(id) {
 		return s.keptPath(f, ".all.json")
 	}
@@ -43,14 +43,14 @@ func (s *settings) profilePath(id cdc.TableID, f inboxFile) string {
 }
 
 // keptProfile returns nil unless the profile of a file was kept. The guess of an earlier attempt does not count.
-func (s *settings) keptProfile(id cdc.TableID, f inboxFile) (p *filereader.Profile) {
+func (s *settings) keptProfile(id sourcedb.TableID, f inboxFile) (p *filereader.Profile) {
 	if text, err := os.ReadFile(s.profilePath(id, f)); err != nil || json.Unmarshal(text, &p) != nil || p.IsGuess() && !f.mayGuess {
 		return nil
 	}
 	return p
 }
 
-func (s *settings) keepProfile(id cdc.TableID, f inboxFile, p *filereader.Profile) {
+func (s *settings) keepProfile(id sourcedb.TableID, f inboxFile, p *filereader.Profile) {
 	if name := s.profilePath(id, f); name != "" && p != nil {
 		text, _ := json.Marshal(p) // texts and numbers always can be
 		_ = os.WriteFile(name, text, 0o600)
@@ -68,13 +68,13 @@ func (s *settings) readCopySettings() error {
 }
 
 // declaredFor returns what is known of the existing table that the files of a table go into.
-func (s *settings) declaredFor(id cdc.TableID) *filereader.Declared {
+func (s *settings) declaredFor(id sourcedb.TableID) *filereader.Declared {
 	return &filereader.Declared{Kinds: s.declared.Tables[id.String()], IsPending: s.declared.IsPending}
 }
 
 // keepsEmptyRows reports whether an empty line in a file with one column is a row. A pipeline has to keep the rows that its
 // targets have. And a key or the constraints of an existing table may refuse the null, or replace it with a new id.
-func (s *settings) keepsEmptyRows(id cdc.TableID) bool {
+func (s *settings) keepsEmptyRows(id sourcedb.TableID) bool {
 	if s.Copy == "" || s.declared.AddsRows || slices.Contains(s.declared.NotNull, id.String()) {
 		return false
 	}

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // A copy may allow its source to guess the types of a text from a sample, which saves the pass over that file. A wrong guess
@@ -24,7 +24,7 @@ const (
 )
 
 // allowGuesses chooses the files of a copy whose types may be guessed.
-func (s *settings) allowGuesses(tables map[cdc.TableID][]inboxFile) {
+func (s *settings) allowGuesses(tables map[sourcedb.TableID][]inboxFile) {
 	if !s.guess.IsAllowed {
 		return
 	}
@@ -57,7 +57,7 @@ func (s *settings) isLargeText(f inboxFile) bool {
 }
 
 // checkedPath returns the [filereader.Options.CheckedPath] of a table's file.
-func (s *settings) checkedPath(id cdc.TableID, f inboxFile) string {
+func (s *settings) checkedPath(id sourcedb.TableID, f inboxFile) string {
 	if s.guess.Folder == "" || !s.isLargeText(f) {
 		return ""
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // Nothing keeps the key that a rule names unique in files. Targets would each treat a repeated key in their own way, so a table
@@ -47,7 +48,7 @@ func (t *tables) checkKey(table *table) error {
 	return err
 }
 
-// checkKeyInBackground is like checkKey, but returns cdc.ErrNotReady while it reads a large table.
+// checkKeyInBackground is like checkKey, but returns sourcedb.ErrNotReady while it reads a large table.
 func (t *tables) checkKeyInBackground(table *table) error {
 	columns, encode := t.replicas.KeyOf(table.id)
 	if encode == nil || table.hasUniqueKeys {
@@ -66,7 +67,7 @@ func (s *settings) findKeyErrors(ctx context.Context, table *table, columns []st
 		var key []byte
 		for _, f := range table.files {
 			at := rowPlace{file: f}
-			err := scan{s, table}.readFile(ctx, f, func(_ *cdc.Table, row *cdc.Row) (err error) {
+			err := scan{s, table}.readFile(ctx, f, func(_ *sourcedb.Table, row *sourcedb.Row) (err error) {
 				var isSent bool
 				at.row++
 				if key, isSent, err = encode(key[:0], row); err != nil {

@@ -10,6 +10,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
@@ -17,13 +18,13 @@ import (
 
 // table is a table with one version of its files.
 type table struct {
-	id     cdc.TableID
+	id     sourcedb.TableID
 	files  []inboxFile
 	digest string
 	schema *connectapi.Schema // of its rows; until it is described, the one that it had last
 
 	// These are set when it is described, which takes a pass over its files.
-	rows     *cdc.Table
+	rows     *sourcedb.Table
 	inFiles  *connectapi.Schema // the first fields of schema
 	inPaths  []string           // the names of the others, see partitions.go
 	profiles map[fileVersion]fileProfile
@@ -77,7 +78,7 @@ func (t *tables) describe(next *table) error {
 	return t.useProfiles(next, profiles)
 }
 
-// describeInBackground is like describe, but returns cdc.ErrNotReady while it reads a large table.
+// describeInBackground is like describe, but returns sourcedb.ErrNotReady while it reads a large table.
 func (t *tables) describeInBackground(next *table) error {
 	if next.rows != nil {
 		return nil
@@ -95,7 +96,7 @@ func (t *tables) describeInBackground(next *table) error {
 }
 
 // knownProfiles returns those of the last version of a table. Nobody changes them.
-func (t *tables) knownProfiles(id cdc.TableID) map[fileVersion]fileProfile {
+func (t *tables) knownProfiles(id sourcedb.TableID) map[fileVersion]fileProfile {
 	if last := t.byID[id]; last != nil {
 		return last.profiles
 	}
@@ -192,7 +193,7 @@ func (t *tables) readProfiles(
 	return profiles, nil
 }
 
-func (s *settings) readProfile(ctx context.Context, id cdc.TableID, f inboxFile, readsNewFormats bool) (fileProfile, error) {
+func (s *settings) readProfile(ctx context.Context, id sourcedb.TableID, f inboxFile, readsNewFormats bool) (fileProfile, error) {
 	if s.Copy != "" && s.hasWriter(f.Path) { // a pipeline waits for that
 		return fileProfile{}, &filereader.Error{Err: errors.New("a program has it open for writing, so it may be unfinished; " +
 			"run the copy again when that program has closed it")}
@@ -265,7 +266,7 @@ func (t *table) note() note {
 	return n
 }
 
-func (t *tables) reportAssumed(id cdc.TableID, n note) {
+func (t *tables) reportAssumed(id sourcedb.TableID, n note) {
 	c := connectapi.Condition{Code: codeAssumed, Subject: connectapi.Subject{Table: id.String()}, Message: n.Assumed}
 	if n.IsGuess {
 		c.Severity = connectapi.SeverityWarning
@@ -281,26 +282,26 @@ func (t *tables) reportAssumed(id cdc.TableID, n note) {
 // sourceSchema is that of the source block, which table streams do not have.
 var sourceSchema = cdc.NewSourceHead("files", "").Schema().MustBuild()
 
-func newRows(settings *cdc.Settings, id cdc.TableID, s *connectapi.Schema) (*cdc.Table, error) {
+func newRows(settings *cdc.Settings, id sourcedb.TableID, s *connectapi.Schema) (*sourcedb.Table, error) {
 	if len(s.Fields()) == 0 {
 		return nil, &filereader.Error{Err: fmt.Errorf("the files of table %s have no columns", id)}
 	}
 
 	var names []string
-	var columns []cdc.Column
+	var columns []sourcedb.Column
 	for _, field := range s.Fields() {
 		names = append(names, field.Name)
 		isText := field.Schema.Type() == connectapi.TypeString
-		columns = append(columns, cdc.Column{Name: field.Name, Schema: field.Schema, Length: -1, Scale: -1, IsText: isText})
+		columns = append(columns, sourcedb.Column{Name: field.Name, Schema: field.Schema, Length: -1, Scale: -1, IsText: isText})
 	}
 	return settings.NewTable(settings.Select(id, names, nil, nil), columns, sourceSchema)
 }
 
 // version returns the definition of a table that is described.
-func (t *table) version() cdc.Version {
-	v := cdc.Version{ID: t.id, Table: t.rows, IsRewritten: true, IsGuessed: true, Note: t.note().String()}
+func (t *table) version() sourcedb.Version {
+	v := sourcedb.Version{ID: t.id, Table: t.rows, IsRewritten: true, IsGuessed: true, Note: t.note().String()}
 	for _, field := range t.schema.Fields() {
-		v.Columns = append(v.Columns, cdc.ColumnVersion{ID: field.Name, Name: field.Name})
+		v.Columns = append(v.Columns, sourcedb.ColumnVersion{ID: field.Name, Name: field.Name})
 	}
 	return v
 }
@@ -315,7 +316,7 @@ func (t *tables) FirstSnapshot(context.Context) (cdc.Snapshot, error) {
 func (t *tables) NextSnapshot(context.Context) (cdc.Snapshot, error) { return snapshot{t}, nil }
 
 // SnapshotSource implements [cdc.Snapshots].
-func (t *tables) SnapshotSource(cdc.TableID, string) []byte { return nil }
+func (t *tables) SnapshotSource(sourcedb.TableID, string) []byte { return nil }
 
 type snapshot struct{ *tables }
 
@@ -336,7 +337,7 @@ func (s snapshot) DefineTables() error {
 		switch err := s.checkKey(table); {
 		case isOfContent(err):
 			s.pause(table.id, err, table.digest)
-		case s.Classify(err) != cdc.Fatal:
+		case s.Classify(err) != sourcedb.Fatal:
 			return err
 		case err != nil:
 			s.replicas.Fail(table.id, 0, err, "")
@@ -357,7 +358,7 @@ func (s snapshot) Plan(context.Context) (plan cdc.Plan, _ error) {
 }
 
 // described returns a table that is ready to be read.
-func (t *tables) described(id cdc.TableID) (*table, error) {
+func (t *tables) described(id sourcedb.TableID) (*table, error) {
 	if t.byID[id] == nil { // its files have changed while no task ran, and are not settled
 		return nil, storage.ErrChanged
 	}
@@ -370,9 +371,9 @@ type scan struct {
 	table    *table
 }
 
-func (s scan) NextBound(cdc.Chunk, int) (cdc.Bound, error) { return nil, nil }
+func (s scan) NextBound(sourcedb.Chunk, int) (sourcedb.Bound, error) { return nil, nil }
 
-func (s scan) Read(ctx context.Context, _ cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s scan) Read(ctx context.Context, _ sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	err := s.readFiles(ctx, emit)
 	if isOfContent(err) {
 		s.table.problem = err
@@ -380,11 +381,11 @@ func (s scan) Read(ctx context.Context, _ cdc.Chunk, emit func(*cdc.Table, *cdc.
 	return err
 }
 
-func (s scan) readFiles(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s scan) readFiles(ctx context.Context, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	return s.readSegments(ctx, wholeFiles(s.table.files), output{emit: emit})
 }
 
-func (s scan) readFile(ctx context.Context, f inboxFile, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s scan) readFile(ctx context.Context, f inboxFile, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	return s.readSegment(ctx, segment{file: f, records: allRecords}, output{emit: emit})
 }
 
@@ -443,8 +444,8 @@ func (s scan) readSegment(ctx context.Context, part segment, out output) error {
 	return nil
 }
 
-// PrepareRead implements [cdc.TableReader].
-func (t *tables) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
+// PrepareRead implements [sourcedb.TableReader].
+func (t *tables) PrepareRead(r sourcedb.TableRead) (sourcedb.ReadFunc, error) {
 	forScans := func(err error) error {
 		if errors.Is(err, storage.ErrChanged) {
 			return tablescan.ErrChanged
@@ -453,7 +454,7 @@ func (t *tables) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 	}
 
 	table, err := t.described(r.Table)
-	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
+	return func(ctx context.Context, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 		return forScans(scan{t.settings, table}.readFiles(ctx, emit))
 	}, forScans(err)
 }

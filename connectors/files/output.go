@@ -1,24 +1,24 @@
 package files
 
 import (
-	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // output is where the rows of a read go.
 type output struct {
-	emit    func(*cdc.Table, *cdc.Row) error
-	columns *cdc.ColumnOutput // nil unless the targets take vectors
+	emit    func(*sourcedb.Table, *sourcedb.Row) error
+	columns *sourcedb.ColumnOutput // nil unless the targets take vectors
 }
 
 // rowCopier passes the rows of a file to an output, in their order.
 type rowCopier struct {
 	output
 	file   *openFile
-	table  *cdc.Table
+	table  *sourcedb.Table
 	ofPath [][]byte // the encoded fields that follow those of the file
 
-	row         cdc.Row
+	row         sourcedb.Row
 	encodesNext int // so many rows
 }
 

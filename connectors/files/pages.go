@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // The engine divides a table without a key by its pages, within a snapshot that all readers share. For files, the snapshot is
@@ -66,7 +66,7 @@ func (t *table) pages() (pages [][]segment) {
 }
 
 // EstimateRows implements [cdc.Catalog].
-func (t *tables) EstimateRows(id cdc.TableID) (rows int64, _ error) {
+func (t *tables) EstimateRows(id sourcedb.TableID) (rows int64, _ error) {
 	if table := t.byID[id]; table != nil {
 		for _, profile := range table.profiles {
 			for _, p := range profile.pieces {
@@ -77,37 +77,37 @@ func (t *tables) EstimateRows(id cdc.TableID) (rows int64, _ error) {
 	return rows, nil
 }
 
-// PrepareSnapshot implements [cdc.SnapshotSharer].
-func (t *tables) PrepareSnapshot([]uint32) cdc.ShareFunc {
+// PrepareSnapshot implements [sourcedb.SnapshotSharer].
+func (t *tables) PrepareSnapshot([]uint32) sourcedb.ShareFunc {
 	place := t.Place()
-	return func(context.Context) (string, cdc.Place, error) { return snapshotAt(place), place, nil }
+	return func(context.Context) (string, sourcedb.Place, error) { return snapshotAt(place), place, nil }
 }
 
-func snapshotAt(p cdc.Place) string { return strconv.FormatUint(p.Offset, 10) }
+func snapshotAt(p sourcedb.Place) string { return strconv.FormatUint(p.Offset, 10) }
 
-// BeginIn implements [cdc.SnapshotImporter]. A list of files from another moment may have other pages, except in a copy.
-func (s *rangeSession) BeginIn(_ context.Context, snapshot string, _ cdc.RangeScan) error {
+// BeginIn implements [sourcedb.SnapshotImporter]. A list of files from another moment may have other pages, except in a copy.
+func (s *rangeSession) BeginIn(_ context.Context, snapshot string, _ sourcedb.RangeScan) error {
 	if snapshot != snapshotAt(s.place) && s.settings.Copy == "" {
-		return cdc.ErrSnapshotLost
+		return sourcedb.ErrSnapshotLost
 	}
 	return nil
 }
 
-// Measure implements [cdc.HeapScan]. Outside a copy, a table with a key has ranges of names, which outlast a restart.
-func (s rangeScan) Measure() (cdc.Heap, error) {
+// Measure implements [sourcedb.HeapScan]. Outside a copy, a table with a key has ranges of names, which outlast a restart.
+func (s rangeScan) Measure() (sourcedb.Heap, error) {
 	pages := int64(len(s.pages))
 	if pages < 2 {
-		return cdc.Heap{}, nil
+		return sourcedb.Heap{}, nil
 	}
-	return cdc.Heap{Pages: pages, Bytes: pages * filereader.PieceBytes, IsFrozen: s.settings.Copy != "", HasLargePages: true}, nil
+	return sourcedb.Heap{Pages: pages, Bytes: pages * filereader.PieceBytes, IsFrozen: s.settings.Copy != "", HasLargePages: true}, nil
 }
 
-// SampleKeys implements [cdc.HeapScan].
-func (rangeScan) SampleKeys([]string) (cdc.KeySample, error) { return cdc.KeySample{}, nil }
+// SampleKeys implements [sourcedb.HeapScan].
+func (rangeScan) SampleKeys([]string) (sourcedb.KeySample, error) { return sourcedb.KeySample{}, nil }
 
 // segmentsIn returns what a range has.
-func (s rangeScan) segmentsIn(c cdc.Chunk) []segment {
-	if c.Kind != cdc.PageRange || c.After == nil && c.Last == nil {
+func (s rangeScan) segmentsIn(c sourcedb.Chunk) []segment {
+	if c.Kind != sourcedb.PageRange || c.After == nil && c.Last == nil {
 		return wholeFiles(s.filesIn(c))
 	}
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -49,7 +49,7 @@ type pass struct {
 	err    error
 }
 
-// run returns the result of some work on a table. For a large table it stores a pass in running, and returns cdc.ErrNotReady until
+// run returns the result of some work on a table. For a large table it stores a pass in running, and returns sourcedb.ErrNotReady until
 // that has ended.
 func (p *passes) run(t *table, running **pass, work func(context.Context) error) error {
 	if isUnderWay := *running != nil && (*running).owner == p; !isUnderWay { // that of an earlier connection was canceled
@@ -61,7 +61,7 @@ func (p *passes) run(t *table, running **pass, work func(context.Context) error)
 
 	current := *running
 	if !wait.IsClosed(current.done) {
-		return cdc.ErrNotReady
+		return sourcedb.ErrNotReady
 	}
 	*running = nil
 	return errors.Join(p.ctx.Err(), current.err)

@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
 
@@ -25,7 +26,7 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 		return nil, err
 	}
 
-	ranges := driverSettings.NewSession(func(context.Context, *cdc.Status) (cdc.RangeSession, error) {
+	ranges := driverSettings.NewSession(func(context.Context, *cdc.Status) (sourcedb.RangeSession, error) {
 		return &rangeSession{settings: s, cdc: driverSettings}, nil
 	}, nil)
 	return cdc.WithPlans(ranges, func(ctx context.Context, host connectapi.SourceContext) (*cdc.Driver, error) {
@@ -39,7 +40,7 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 }
 
 // DefineForPlan implements [cdc.Planner]. Like the task, it reads each new file to find its columns.
-func (t *tables) DefineForPlan(ctx context.Context) (inventory cdc.Inventory, err error) {
+func (t *tables) DefineForPlan(ctx context.Context) (inventory sourcedb.Inventory, err error) {
 	if err := t.catchUp(); err != nil {
 		return inventory, err
 	}
@@ -48,7 +49,7 @@ func (t *tables) DefineForPlan(ctx context.Context) (inventory cdc.Inventory, er
 		return inventory, err
 	}
 
-	inventory.Sizes = map[cdc.TableID]tablescan.Size{}
+	inventory.Sizes = map[sourcedb.TableID]tablescan.Size{}
 	for id, files := range l.tables {
 		if !t.cdc.Captures(id) {
 			inventory.Uncaptured = append(inventory.Uncaptured, id)
@@ -61,6 +62,6 @@ func (t *tables) DefineForPlan(ctx context.Context) (inventory cdc.Inventory, er
 		}
 		inventory.Sizes[id] = size
 	}
-	slices.SortFunc(inventory.Uncaptured, func(a, b cdc.TableID) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(inventory.Uncaptured, func(a, b sourcedb.TableID) int { return strings.Compare(a.Name, b.Name) })
 	return inventory, nil
 }

@@ -14,6 +14,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
 )
@@ -107,7 +108,7 @@ func (s *sharedTable) decode(text json.RawMessage) error {
 }
 
 // table returns the table, without its rows.
-func (s sharedTable) table(id cdc.TableID) *table {
+func (s sharedTable) table(id sourcedb.TableID) *table {
 	t := &table{id: id, digest: s.Digest, schema: s.Schema.Schema, inFiles: s.InFiles.Schema, inPaths: s.InPaths, aliases: s.Aliases}
 	t.profiles = map[fileVersion]fileProfile{}
 
@@ -120,11 +121,11 @@ func (s sharedTable) table(id cdc.TableID) *table {
 	return t
 }
 
-// DescribeRanges implements [cdc.RangeStream]. It pauses a table whose files are broken, or whose keys are not unique.
-func (t *tables) DescribeRanges(id cdc.TableID, _ uint32) (json.RawMessage, error) {
+// DescribeRanges implements [sourcedb.RangeStream]. It pauses a table whose files are broken, or whose keys are not unique.
+func (t *tables) DescribeRanges(id sourcedb.TableID, _ uint32) (json.RawMessage, error) {
 	table := t.byID[id]
 	if table == nil { // a survey has yet to find its files, or they are not settled
-		return nil, cdc.ErrNotReady
+		return nil, sourcedb.ErrNotReady
 	}
 
 	err := t.describeInBackground(table)
@@ -135,28 +136,28 @@ func (t *tables) DescribeRanges(id cdc.TableID, _ uint32) (json.RawMessage, erro
 	switch {
 	case err == nil:
 		return table.share().encode()
-	case errors.Is(err, cdc.ErrNotReady), errors.Is(err, storage.ErrChanged): // the next survey finds the change
-	case t.ctx.Err() != nil, t.Classify(err) == cdc.Transient:
+	case errors.Is(err, sourcedb.ErrNotReady), errors.Is(err, storage.ErrChanged): // the next survey finds the change
+	case t.ctx.Err() != nil, t.Classify(err) == sourcedb.Transient:
 		return nil, err
 	case isOfContent(err):
 		t.pause(id, err, table.digest)
 	default:
 		t.replicas.Fail(id, 0, err, "")
 	}
-	return nil, cdc.ErrNotReady
+	return nil, sourcedb.ErrNotReady
 }
 
-// HasPassed implements [cdc.RangeStream].
-func (t *tables) HasPassed(p cdc.Place) bool { return t.Place().Covers(p) }
+// HasPassed implements [sourcedb.RangeStream].
+func (t *tables) HasPassed(p sourcedb.Place) bool { return t.Place().Covers(p) }
 
 // brokenTable is the message that a reader sends to the task when it finds an error in the files of a table.
 type brokenTable struct {
-	ID      cdc.TableID `json:"id"`
-	Digest  string      `json:"digest"`
-	Problem string      `json:"problem"`
+	ID      sourcedb.TableID `json:"id"`
+	Digest  string           `json:"digest"`
+	Problem string           `json:"problem"`
 }
 
-// NoteRangeError implements [cdc.RangeStream]. It pauses the table until its files change.
+// NoteRangeError implements [sourcedb.RangeStream]. It pauses the table until its files change.
 func (t *tables) NoteRangeError(detail []byte) (isHandled bool) {
 	var broken brokenTable
 	if json.Unmarshal(detail, &broken) != nil {
@@ -171,40 +172,42 @@ func (t *tables) NoteRangeError(detail []byte) (isHandled bool) {
 	return true
 }
 
-// rangeSession is the [cdc.RangeSession] of a folder. It has no transactions, since a version of a file does not change.
+// rangeSession is the [sourcedb.RangeSession] of a folder. It has no transactions, since a version of a file does not change.
 type rangeSession struct {
 	settings *settings
 	cdc      *cdc.Settings
-	place    cdc.Place // at which the task had the files of the last scan
+	place    sourcedb.Place // at which the task had the files of the last scan
 }
 
-func (s *rangeSession) Open(_ context.Context, t cdc.RangeTable) (cdc.RangeScan, error) {
+func (s *rangeSession) Open(_ context.Context, t sourcedb.RangeTable) (sourcedb.RangeScan, error) {
 	if _, isLocal := s.settings.store.(storage.Local); isLocal {
 		if _, err := os.Stat(s.settings.Folder); err != nil { // another worker may have the folder, and then gets the range
-			return cdc.RangeScan{}, connectapi.Retry(fmt.Errorf("a worker can't read the folder: %w. Mount it on all workers", err), 0)
+			return sourcedb.RangeScan{}, connectapi.Retry(fmt.Errorf("a worker can't read the folder: %w. Mount it on all workers", err), 0)
 		}
 	}
 
 	var shared sharedTable
 	if err := shared.decode(t.Details); err != nil {
-		return cdc.RangeScan{}, fmt.Errorf("reading the list of the files of table %s: %w", t.ID, err)
+		return sourcedb.RangeScan{}, fmt.Errorf("reading the list of the files of table %s: %w", t.ID, err)
 	}
 
 	table := shared.table(t.ID)
 	rows, err := newRows(s.cdc, t.ID, table.schema)
 	table.rows, s.place = rows, t.Place
-	return cdc.RangeScan{Scan: rangeScan{scan{s.settings, table}, table.pages()}, Order: "name", Rows: 1}, err
+	return sourcedb.RangeScan{Scan: rangeScan{scan{s.settings, table}, table.pages()}, Order: "name", Rows: 1}, err
 }
 
-func (s *rangeSession) Begin(context.Context, cdc.RangeScan) (cdc.Place, error) { return s.place, nil }
-
-func (s *rangeSession) BeginExact(context.Context, []cdc.RangeScan) (cdc.Place, error) {
+func (s *rangeSession) Begin(context.Context, sourcedb.RangeScan) (sourcedb.Place, error) {
 	return s.place, nil
 }
 
-func (*rangeSession) End() error                     { return nil }
-func (*rangeSession) Classify(err error) cdc.Failure { return classify(err) }
-func (s *rangeSession) Close()                       { _ = s.settings.store.Close() } // it connects again when it is used
+func (s *rangeSession) BeginExact(context.Context, []sourcedb.RangeScan) (sourcedb.Place, error) {
+	return s.place, nil
+}
+
+func (*rangeSession) End() error                          { return nil }
+func (*rangeSession) Classify(err error) sourcedb.Failure { return classify(err) }
+func (s *rangeSession) Close()                            { _ = s.settings.store.Close() } // it connects again when it is used
 
 // rangeScan reads the files of a table by their names. A bound is the name of a file, and includes all its parts.
 type rangeScan struct {
@@ -212,14 +215,14 @@ type rangeScan struct {
 	pages [][]segment
 }
 
-func (s rangeScan) filesIn(c cdc.Chunk) []inboxFile {
+func (s rangeScan) filesIn(c sourcedb.Chunk) []inboxFile {
 	return slices.DeleteFunc(slices.Clone(s.table.files), func(f inboxFile) bool {
 		return c.After != nil && f.name <= c.After[0] || c.Last != nil && f.name > c.Last[0]
 	})
 }
 
 // NextBound ends a range with the file that fills cdc.ChunkBytes.
-func (s rangeScan) NextBound(c cdc.Chunk, _ int) (cdc.Bound, error) {
+func (s rangeScan) NextBound(c sourcedb.Chunk, _ int) (sourcedb.Bound, error) {
 	files := s.filesIn(c)
 	if c.After == nil && slices.ContainsFunc(files, func(f inboxFile) bool { return f.Size >= hugeFileBytes }) {
 		return nil, nil
@@ -229,23 +232,23 @@ func (s rangeScan) NextBound(c cdc.Chunk, _ int) (cdc.Bound, error) {
 	var size int64
 	for _, f := range files {
 		if size += f.Size; size >= cdc.ChunkBytes && f.name != files[len(files)-1].name {
-			return cdc.Bound{f.name}, nil
+			return sourcedb.Bound{f.name}, nil
 		}
 	}
 	return nil, nil
 }
 
-func (s rangeScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s rangeScan) Read(ctx context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	return s.ReadColumns(ctx, c, nil, emit)
 }
 
-// Table implements [cdc.ColumnScan].
-func (s rangeScan) Table() *cdc.Table { return s.table.rows }
+// Table implements [sourcedb.ColumnScan].
+func (s rangeScan) Table() *sourcedb.Table { return s.table.rows }
 
-// ReadColumns implements [cdc.ColumnScan]. Without out, it encodes all rows.
-func (s rangeScan) ReadColumns(ctx context.Context, c cdc.Chunk, out *cdc.ColumnOutput, emit func(*cdc.Table, *cdc.Row) error) error {
+// ReadColumns implements [sourcedb.ColumnScan]. Without out, it encodes all rows.
+func (s rangeScan) ReadColumns(ctx context.Context, c sourcedb.Chunk, out *sourcedb.ColumnOutput, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	rows, isWholeTable := 0, c.After == nil && c.Last == nil
-	emitCounted := func(t *cdc.Table, row *cdc.Row) error {
+	emitCounted := func(t *sourcedb.Table, row *sourcedb.Row) error {
 		if rows++; rows > maxRangeRows && !isWholeTable {
 			return fmt.Errorf("it has more than %d rows. Split it, or give the source the setting replica.loads: blocks", maxRangeRows)
 		}
@@ -255,7 +258,7 @@ func (s rangeScan) ReadColumns(ctx context.Context, c cdc.Chunk, out *cdc.Column
 	err := s.readSegments(ctx, s.segmentsIn(c), output{emitCounted, out})
 	if isOfContent(err) {
 		detail, _ := json.Marshal(brokenTable{ID: s.table.id, Digest: s.table.digest, Problem: err.Error()}) // texts always can be
-		return &cdc.RangeError{Err: err, Detail: detail}
+		return &sourcedb.RangeError{Err: err, Detail: detail}
 	}
 	return err
 }

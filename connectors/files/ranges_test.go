@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/test/testenv"
@@ -37,10 +38,10 @@ func TestRangesEndWithWholeFiles(t *testing.T) {
 	}
 	s := rangeScan{scan: scan{table: table}}
 
-	first, _ := s.NextBound(cdc.Chunk{}, 1)
-	second, _ := s.NextBound(cdc.Chunk{After: first}, 1)
+	first, _ := s.NextBound(sourcedb.Chunk{}, 1)
+	second, _ := s.NextBound(sourcedb.Chunk{After: first}, 1)
 
-	if in, after := s.filesIn(cdc.Chunk{Last: first}), s.filesIn(cdc.Chunk{After: first}); len(in) != 3 || len(after) != 2 || second != nil {
+	if in, after := s.filesIn(sourcedb.Chunk{Last: first}), s.filesIn(sourcedb.Chunk{After: first}); len(in) != 3 || len(after) != 2 || second != nil {
 		t.Errorf("the bounds are %q and %q, with %d and %d files", first, second, len(in), len(after))
 	}
 }
@@ -61,7 +62,7 @@ func TestTheTaskDoesNotWaitForALongPass(t *testing.T) {
 	<-large.keyPass.done
 	after := p.run(large, &large.keyPass, work)
 
-	if !errors.Is(during, cdc.ErrNotReady) || !errors.Is(after, failure) {
+	if !errors.Is(during, sourcedb.ErrNotReady) || !errors.Is(after, failure) {
 		t.Errorf("it returns %v, and then %v", during, after)
 	}
 }
@@ -85,7 +86,7 @@ func TestAReaderReadsNumbersAsTheTaskDoes(t *testing.T) {
 	must(t, stream.catchUp())
 	id := stream.tableID("t")
 	read := func(table *table) (rows string) {
-		must(t, scan{stream.settings, table}.readFiles(t.Context(), func(_ *cdc.Table, row *cdc.Row) error {
+		must(t, scan{stream.settings, table}.readFiles(t.Context(), func(_ *sourcedb.Table, row *sourcedb.Row) error {
 			rows += string(row.Data)
 			return nil
 		}))

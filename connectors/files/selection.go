@@ -6,6 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -24,11 +25,11 @@ func (s *settings) selectionDigest() string {
 // dropUnlisted drops those tables without files that must not be emptied, as the others are. After an edit of the pattern
 // their files may still exist, so the targets keep their rows. And one of several merged tables has to leave as a dropped
 // one, of which the targets warn.
-func (t *tables) dropUnlisted(listed map[cdc.TableID][]inboxFile) {
+func (t *tables) dropUnlisted(listed map[sourcedb.TableID][]inboxFile) {
 	isEdited := t.selection != "" && t.selection != t.selectionDigest()
 	t.selection = t.selectionDigest()
 
-	targetOf := func(id cdc.TableID) tablestream.Name {
+	targetOf := func(id sourcedb.TableID) tablestream.Name {
 		return t.cdc.CompiledRules().Target(tablestream.Name{Namespace: id.Namespace, Table: id.Name})
 	}
 	isFed := map[tablestream.Name]bool{}
@@ -44,7 +45,7 @@ func (t *tables) dropUnlisted(listed map[cdc.TableID][]inboxFile) {
 	}
 }
 
-func (t *tables) drop(id cdc.TableID) {
+func (t *tables) drop(id sourcedb.TableID) {
 	t.replicas.Drop(id, 0)
 	t.status.Clear(codeAssumed, connectapi.Subject{Table: id.String()})
 	delete(t.byID, id)

@@ -15,6 +15,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/backoff"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/files/internal/storage"
 )
@@ -27,8 +28,8 @@ type tables struct {
 	driver   *cdc.Driver
 	replicas *cdc.Replicator
 
-	byID     map[cdc.TableID]*table
-	pending  map[cdc.TableID]*table // the next versions whose columns are being found
+	byID     map[sourcedb.TableID]*table
+	pending  map[sourcedb.TableID]*table // the next versions whose columns are being found
 	passes   *passes
 	reported map[string]bool // the files that have the condition not-replicated
 
@@ -79,7 +80,7 @@ func openTables(ctx context.Context, s *settings, host connectapi.SourceContext)
 }
 
 func newTables(s *settings, host connectapi.SourceContext) (_ *tables, err error) {
-	t := &tables{inbox: inbox{settings: s}, byID: map[cdc.TableID]*table{}, state: cdc.NewSnapshotState()}
+	t := &tables{inbox: inbox{settings: s}, byID: map[sourcedb.TableID]*table{}, state: cdc.NewSnapshotState()}
 	if t.cdc, err = newDriverSettings(s); err != nil {
 		return nil, err
 	}
@@ -136,7 +137,7 @@ var errNoFiles = errors.New("the folder has no files at all, as when a mount is 
 	"To empty them, put an empty file such as none.csv into the folder")
 
 // survey defines the tables whose files have changed, and returns those that have to wait for file.minimum.age.ms.
-func (t *tables) survey() (unsettled []cdc.TableID, err error) {
+func (t *tables) survey() (unsettled []sourcedb.TableID, err error) {
 	if err := t.definePending(); err != nil {
 		return nil, err
 	}
@@ -150,7 +151,7 @@ func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 	groups := l.tables
 
 	isEmpty := len(groups) == 0
-	maps.DeleteFunc(groups, func(id cdc.TableID, _ []inboxFile) bool { return !t.cdc.Captures(id) })
+	maps.DeleteFunc(groups, func(id sourcedb.TableID, _ []inboxFile) bool { return !t.cdc.Captures(id) })
 	t.allowGuesses(groups)
 	if !isEmpty && t.Copy == "" { // a copy fails if a file vanishes
 		t.dropUnlisted(groups)
@@ -164,7 +165,7 @@ func (t *tables) survey() (unsettled []cdc.TableID, err error) {
 	}
 
 	defer func() { t.additions = nil }()
-	for _, id := range slices.SortedFunc(maps.Keys(groups), func(a, b cdc.TableID) int { return strings.Compare(a.Name, b.Name) }) {
+	for _, id := range slices.SortedFunc(maps.Keys(groups), func(a, b sourcedb.TableID) int { return strings.Compare(a.Name, b.Name) }) {
 		isSettled, err := t.follow(id, groups[id])
 		if err != nil {
 			return nil, err
@@ -187,7 +188,7 @@ func (t *tables) addUnopened(l *listing) {
 	if len(l.unopened) == 0 {
 		return
 	}
-	byBase := map[string][]cdc.TableID{}
+	byBase := map[string][]sourcedb.TableID{}
 	for id := range t.replicas.Tables() {
 		_, n := t.known(id)
 		byBase[n.Base] = append(byBase[n.Base], id)
@@ -196,7 +197,7 @@ func (t *tables) addUnopened(l *listing) {
 	for _, f := range l.unopened {
 		ids := byBase[f.base]
 		if len(ids) == 0 {
-			ids = []cdc.TableID{t.tableID(f.base)}
+			ids = []sourcedb.TableID{t.tableID(f.base)}
 		}
 		if f.isSettled && !t.cdc.Captures(ids[0]) && t.cdc.HasPatternRules() { // a pattern may match one of its parts
 			l.unread = append(l.unread, unreadFile{name: f.name, cause: f.problem.Error()})
@@ -208,7 +209,7 @@ func (t *tables) addUnopened(l *listing) {
 }
 
 // follow brings a table in line with its files, unless one of them is not settled.
-func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err error) {
+func (t *tables) follow(id sourcedb.TableID, files []inboxFile) (isSettled bool, err error) {
 	isSettled = !slices.ContainsFunc(files, func(f inboxFile) bool { return !f.isSettled })
 	files = slices.DeleteFunc(files, func(f inboxFile) bool { return f.Size == 0 })
 	known, before := t.known(id)
@@ -244,7 +245,7 @@ func (t *tables) follow(id cdc.TableID, files []inboxFile) (isSettled bool, err 
 	return true, nil
 }
 
-func (t *tables) known(id cdc.TableID) (v cdc.Version, n note) {
+func (t *tables) known(id sourcedb.TableID) (v sourcedb.Version, n note) {
 	v, _ = t.replicas.Known(id, 0)
 	_ = json.Unmarshal([]byte(v.Note), &n) // without a note, the table is defined again
 	return v, n
@@ -284,7 +285,7 @@ func (t *tables) pausedDigest(digest string) string {
 // survey calls define again.
 func (t *tables) define(next *table) (isSettled bool, err error) {
 	delete(t.pending, next.id)
-	if err := t.describeInBackground(next); errors.Is(err, cdc.ErrNotReady) {
+	if err := t.describeInBackground(next); errors.Is(err, sourcedb.ErrNotReady) {
 		t.pending[next.id] = next
 		return true, nil
 	} else if err != nil {
@@ -313,7 +314,7 @@ func (t *tables) definePending() error {
 	return nil
 }
 
-func (t *tables) pauseUnsettled(id cdc.TableID) {
+func (t *tables) pauseUnsettled(id sourcedb.TableID) {
 	t.pause(id, fmt.Errorf("the files of table %s are still being written; it goes on when they are finished", id), "")
 }
 
@@ -322,7 +323,7 @@ func (t *tables) refuse(next *table, cause error) (isSettled bool, err error) {
 	switch {
 	case errors.Is(cause, storage.ErrChanged):
 		return false, nil
-	case t.ctx.Err() != nil, t.Classify(cause) == cdc.Transient:
+	case t.ctx.Err() != nil, t.Classify(cause) == sourcedb.Transient:
 		return false, errors.Join(cause, t.ctx.Err())
 	case isOfContent(cause):
 		t.pause(next.id, cause, next.digest)
@@ -335,12 +336,12 @@ func (t *tables) refuse(next *table, cause error) (isSettled bool, err error) {
 }
 
 // pause leaves the targets of a table as they are, until its files have another digest.
-func (t *tables) pause(id cdc.TableID, cause error, digest string) {
+func (t *tables) pause(id sourcedb.TableID, cause error, digest string) {
 	_, n := t.known(id)
 	if n.Digest, n.Revision = "", revision; digest != "" {
 		n.Digest = t.pausedDigest(digest)
 	}
-	if t.replicas.Define(cdc.Version{ID: id, Problem: fmt.Sprintf("%.1000s", cause), Note: n.String()}) {
+	if t.replicas.Define(sourcedb.Version{ID: id, Problem: fmt.Sprintf("%.1000s", cause), Note: n.String()}) {
 		t.advance()
 	}
 }
@@ -366,7 +367,7 @@ func (t *tables) catchUp() error {
 
 // Connect implements [cdc.Database].
 func (t *tables) Connect(ctx context.Context) error {
-	t.ctx, t.passes, t.pending = ctx, newPasses(ctx), map[cdc.TableID]*table{}
+	t.ctx, t.passes, t.pending = ctx, newPasses(ctx), map[sourcedb.TableID]*table{}
 	return nil
 }
 
@@ -379,20 +380,20 @@ func (t *tables) Disconnect() {
 }
 
 // Classify implements [cdc.Database].
-func (*tables) Classify(err error) cdc.Failure { return classify(err) }
+func (*tables) Classify(err error) sourcedb.Failure { return classify(err) }
 
-func classify(err error) cdc.Failure {
+func classify(err error) sourcedb.Failure {
 	switch {
 	case errors.Is(err, storage.ErrChanged):
-		return cdc.Outdated
+		return sourcedb.Outdated
 	case connectapi.KindOf(err) == connectapi.Transient:
-		return cdc.Transient
+		return sourcedb.Transient
 	}
-	return cdc.Fatal
+	return sourcedb.Fatal
 }
 
 // Tables implements [cdc.Catalog].
-func (t *tables) Tables() ([]cdc.TableID, error) { return slices.Collect(maps.Keys(t.byID)), nil }
+func (t *tables) Tables() ([]sourcedb.TableID, error) { return slices.Collect(maps.Keys(t.byID)), nil }
 
 // Checkpoint implements [cdc.Log].
 func (t *tables) Checkpoint() cdc.Checkpoint {
@@ -410,12 +411,12 @@ func (t *tables) Checkpoint() cdc.Checkpoint {
 // Position implements [cdc.Log].
 func (t *tables) Position() string { return time.UnixMicro(t.position).UTC().Format(time.RFC3339) }
 
-// Place implements [cdc.Placer].
-func (t *tables) Place() cdc.Place {
+// Place implements [sourcedb.Placer].
+func (t *tables) Place() sourcedb.Place {
 	if t.position == 0 {
-		return cdc.Place{}
+		return sourcedb.Place{}
 	}
-	return cdc.Place{Log: "files", Offset: uint64(t.position)}
+	return sourcedb.Place{Log: "files", Offset: uint64(t.position)}
 }
 
 // Follow implements [cdc.Log].
@@ -436,7 +437,7 @@ func (t *tables) ReadNext(ctx context.Context, patience time.Duration) error {
 // Lag implements [cdc.Stream].
 func (t *tables) Lag(map[string]float64) (cdc.Lag, error) { return cdc.Lag{}, nil }
 
-// FindEnd implements [cdc.EndFinder]. The end is reached when all tables have been defined as they are now, or later. A version that
+// FindEnd implements [sourcedb.EndFinder]. The end is reached when all tables have been defined as they are now, or later. A version that
 // is pending already may be older, so its table is surveyed once more afterwards.
 func (t *tables) FindEnd() (func() (bool, error), error) {
 	hasOlderVersions := len(t.pending) > 0
@@ -444,7 +445,7 @@ func (t *tables) FindEnd() (func() (bool, error), error) {
 	awaited := maps.Clone(t.pending)
 
 	return func() (isReached bool, err error) {
-		maps.DeleteFunc(awaited, func(id cdc.TableID, next *table) bool { return t.pending[id] != next })
+		maps.DeleteFunc(awaited, func(id sourcedb.TableID, next *table) bool { return t.pending[id] != next })
 		if len(awaited) == 0 && hasOlderVersions {
 			err = t.catchUp()
 			awaited, hasOlderVersions = maps.Clone(t.pending), false

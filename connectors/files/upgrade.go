@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/filereader"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // revision counts the changes in how files are read. A table whose note has an earlier one is reviewed once.
@@ -18,7 +18,7 @@ const revision = 2
 
 // review looks at a table whose files are as a release with an earlier revision has left them. If that release may have misread
 // them, the table is loaded again. Otherwise it merely gets the checks and the warnings of this release.
-func (t *tables) review(next *table, known cdc.Version, earlier int) (isSettled bool, err error) {
+func (t *tables) review(next *table, known sourcedb.Version, earlier int) (isSettled bool, err error) {
 	isPaused := known.Problem != ""
 	if isPaused && (t.readsNewFormats || earlier > 0) || !isPaused && slices.ContainsFunc(next.files, t.isText) {
 		return t.define(next)
@@ -29,7 +29,7 @@ func (t *tables) review(next *table, known cdc.Version, earlier int) (isSettled 
 		next.correction = ""
 	}
 	if err == nil && isPaused {
-		err = scan{t.settings, next}.readFiles(t.ctx, func(*cdc.Table, *cdc.Row) error { return nil })
+		err = scan{t.settings, next}.readFiles(t.ctx, func(*sourcedb.Table, *sourcedb.Row) error { return nil })
 	}
 	if err == nil && !isPaused && next.correction == "" { // a load checks it otherwise
 		err = t.checkKey(next)
@@ -45,7 +45,7 @@ func (t *tables) review(next *table, known cdc.Version, earlier int) (isSettled 
 	case next.correction != "":
 		t.resyncMisread(next)
 	default:
-		t.replicas.Define(cdc.Version{ID: next.id, Note: next.note().String()})
+		t.replicas.Define(sourcedb.Version{ID: next.id, Note: next.note().String()})
 		t.advance()
 	}
 	return true, nil

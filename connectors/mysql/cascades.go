@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
@@ -20,7 +20,7 @@ import (
 // replicator is told of those. A foreign key that is known too early does no harm. One that is dropped may never have been known,
 // so its table is verified then. That happens at the end of the log, and covers the time in between.
 
-var effects = map[string]cdc.Effect{schema.Cascade: cdc.DeletesRows, schema.SetNull: cdc.ChangesRows}
+var effects = map[string]sourcedb.Effect{schema.Cascade: sourcedb.DeletesRows, schema.SetNull: sourcedb.ChangesRows}
 
 // readForeignKeys reads those of the captured tables and of their ancestors, as far as they are not known.
 func (t *task) readForeignKeys() error {
@@ -43,7 +43,7 @@ func (t *task) readForeignKeys() error {
 		return err
 	}
 
-	var all []cdc.ForeignKey
+	var all []sourcedb.ForeignKey
 	var denied []schema.TableID
 	read, linked := map[schema.TableID][]schema.ForeignKey{}, map[schema.TableID]bool{}
 	for ; len(unread) > 0; unread = unread[1:] {
@@ -64,13 +64,13 @@ func (t *task) readForeignKeys() error {
 		read[id] = keys
 		for _, key := range keys {
 			linked[id], linked[t.conn.Dialect.Normalize(key.Parent)] = true, true
-			unread, all = append(unread, key.Parent), append(all, cdc.ForeignKey{
+			unread, all = append(unread, key.Parent), append(all, sourcedb.ForeignKey{
 				Table:         t.replicaName(id),
 				Parent:        t.replicaName(key.Parent),
 				Columns:       key.Columns,
 				ParentColumns: key.ParentColumns,
 				OnDelete:      effects[key.OnDelete],
-				OnUpdate:      min(effects[key.OnUpdate], cdc.ChangesRows),
+				OnUpdate:      min(effects[key.OnUpdate], sourcedb.ChangesRows),
 				IgnoresCase:   key.IgnoresCase,
 			})
 		}
@@ -99,7 +99,7 @@ func (t *task) isRepairedByWorker() bool {
 // failDescendants stops the tables that a cascade may reach from a table whose own foreign keys can't be read. The binlog would
 // show nothing of a cascade that passes through that table. Each retry of those tables reads the foreign keys again.
 // A connector stops as a whole.
-func (t *task) failDescendants(denied schema.TableID, all []cdc.ForeignKey) error {
+func (t *task) failDescendants(denied schema.TableID, all []sourcedb.ForeignKey) error {
 	grant := t.conn.Grant("SELECT", server.QuoteTable(denied))
 	causeFor := func(child schema.TableID) error {
 		return fmt.Errorf("a foreign key cascades into table %s from table %s, which the user may not read. Cascades that pass through "+
@@ -262,8 +262,8 @@ func (s *sender) noteUnreadRows(id schema.TableID, e *binlog.Event) {
 	rows, _ := e.Rows() // its kind is known even if it is malformed
 	switch rows.Kind {
 	case values.Delete:
-		s.replicas.MissChanges(s.replicaName(id), cdc.Delete)
+		s.replicas.MissChanges(s.replicaName(id), sourcedb.Delete)
 	case values.Update, values.PartialUpdate:
-		s.replicas.MissChanges(s.replicaName(id), cdc.Update)
+		s.replicas.MissChanges(s.replicaName(id), sourcedb.Update)
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/childkeys"
 	"github.com/penstockio/penstock/connectors/mysql/internal/config"
@@ -263,7 +263,7 @@ func (t *task) readChildRows(ctx context.Context, reader *server.Conn, definitio
 	if err != nil {
 		return err
 	}
-	add := func(texts [][]byte, _ *cdc.Row) error {
+	add := func(texts [][]byte, _ *sourcedb.Row) error {
 		t.childKeys.Change(table, nil, texts)
 		table.Layout.Rows++
 		if err := t.childKeys.Spill(); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
@@ -224,7 +225,7 @@ type childUpdate struct {
 	table         *childkeys.Table
 	layout        *childkeys.Layout
 	before, after childkeys.Row
-	present       *cdc.Row // nil if the table no longer has the row
+	present       *sourcedb.Row // nil if the table no longer has the row
 }
 
 func (u *childUpdate) key() childkeys.Row { return u.after[:u.layout.KeySize] }
@@ -282,7 +283,7 @@ func (c *cascadeSender) Changed(table *childkeys.Table, before, after childkeys.
 }
 
 // send adds a change, unless capture is nil. It takes a place in either case, so that the places are the same after a restart.
-func (c *cascadeSender) send(capture *captures.Capture, layout *childkeys.Layout, before childkeys.Row, after *cdc.Row) error {
+func (c *cascadeSender) send(capture *captures.Capture, layout *childkeys.Layout, before childkeys.Row, after *sourcedb.Row) error {
 	row := c.row
 	c.row++
 
@@ -295,7 +296,7 @@ func (c *cascadeSender) send(capture *captures.Capture, layout *childkeys.Layout
 		c.origin.table = capture.Definition.ID
 		c.sourceData = c.source.appendFromRow(c.source.appendBeforeRow(c.sourceData[:0], &c.origin), &c.origin, row)
 		c.placeChange(c.event, row)
-		c.out.AddChange(&cdc.Change{
+		c.out.AddChange(&sourcedb.Change{
 			Table:           capture.Events,
 			Operation:       cdc.OperationOf(old, after),
 			Before:          old,
@@ -393,7 +394,7 @@ func (c *cascadeSender) readUpdates(capture *captures.Capture, updates []childUp
 	return nil
 }
 
-func (c *cascadeSender) selectUpdated(capture *captures.Capture, updates []childUpdate) (map[tablescan.Tuple]*cdc.Row, error) {
+func (c *cascadeSender) selectUpdated(capture *captures.Capture, updates []childUpdate) (map[tablescan.Tuple]*sourcedb.Row, error) {
 	layout := updates[0].layout
 	key, err := values.NewKeyColumns(capture.Definition, layout.Names()[:layout.KeySize], c.conn.Dialect.IsMariaDB)
 	if err != nil {
@@ -410,9 +411,9 @@ func (c *cascadeSender) selectUpdated(capture *captures.Capture, updates []child
 	}
 	from := " FROM " + server.QuoteTable(capture.Definition.ID) + " WHERE " + strings.Join(conditions, " OR ") + lockClause
 
-	present := map[tablescan.Tuple]*cdc.Row{}
-	add := func(key [][]byte, row *cdc.Row) error {
-		present[tablescan.TupleOf(key...)] = &cdc.Row{Data: slices.Clone(row.Data), Ends: slices.Clone(row.Ends), Originals: slices.Clone(row.Originals)}
+	present := map[tablescan.Tuple]*sourcedb.Row{}
+	add := func(key [][]byte, row *sourcedb.Row) error {
+		present[tablescan.TupleOf(key...)] = &sourcedb.Row{Data: slices.Clone(row.Data), Ends: slices.Clone(row.Ends), Originals: slices.Clone(row.Originals)}
 		return nil
 	}
 	needs := queryNeeds{utc: key.HasType("timestamp"), invalidDates: key.HasType("date", "datetime")}
@@ -424,7 +425,7 @@ func (c *cascadeSender) selectUpdated(capture *captures.Capture, updates []child
 // resend has the present rows of a table sent again.
 func (c *cascadeSender) resend(definition *schema.Table, cause string) {
 	id := schema.ToCDC(definition.ID)
-	job := cdc.Job{Table: id, SignalID: cdc.SchemaChangeSignal}
+	job := sourcedb.Job{Table: id, SignalID: sourcedb.SchemaChangeSignal}
 	switch {
 	case c.replicas != nil:
 		c.placeChange(c.event, c.row)
@@ -454,7 +455,7 @@ func (c *cascadeSender) Missed(table *childkeys.Table) error {
 	}
 
 	id := c.replicaName(table.ID)
-	isUnread := slices.ContainsFunc(c.offset.ConsistentJobs, func(job cdc.Job) bool { return job.Table == id && job.Rows == 0 })
+	isUnread := slices.ContainsFunc(c.offset.ConsistentJobs, func(job sourcedb.Job) bool { return job.Table == id && job.Rows == 0 })
 	switch {
 	case !c.wantsRows:
 	case c.replicas != nil:

@@ -6,6 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/conditions"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
@@ -27,7 +28,7 @@ func (t *task) askForSnapshot(definition *schema.Table, reason string) {
 	id := definition.ID
 	table := id.String()
 	isListed := slices.Contains(t.offset.DueSnapshots, table)
-	isPartlySent := func(job cdc.Job) bool { return job.Table == schema.ToCDC(id) && job.After != nil } // its end mends nothing
+	isPartlySent := func(job sourcedb.Job) bool { return job.Table == schema.ToCDC(id) && job.After != nil } // its end mends nothing
 	isFull := !isListed && len(t.offset.DueSnapshots) >= maxDueSnapshots
 	if isFull || slices.ContainsFunc(slices.Concat(t.offset.ConsistentJobs, t.offset.IncrementalJobs), isPartlySent) {
 		t.status.ShowWrongRows(relational.CodeSnapshotNeeded, schema.ToCDC(id), relational.Resync, reason)
@@ -55,7 +56,7 @@ func dueSnapshotPrefix(table string) string {
 }
 
 // JobDone implements [cdc.JobObserver].
-func (t *task) JobDone(job cdc.Job) {
+func (t *task) JobDone(job sourcedb.Job) {
 	t.status.ResolveReplaced(job, conditions.RowsNotLogged, conditions.CascadeMissed)
 
 	table := job.Table.String()

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -12,7 +12,7 @@ import (
 
 // rowEstimates are those of the tables that were defined last, and whose loads are about to ask for them.
 type rowEstimates struct {
-	sizes  map[cdc.TableID]server.Size // each serves once
+	sizes  map[sourcedb.TableID]server.Size // each serves once
 	readAt time.Time
 }
 
@@ -23,7 +23,7 @@ func (t *task) estimateAhead(ids []schema.TableID) {
 		return
 	}
 
-	sizes := map[cdc.TableID]server.Size{}
+	sizes := map[sourcedb.TableID]server.Size{}
 	for _, id := range t.conn.EachTable(ids, server.SizeQuery) {
 		size, err := t.conn.SizeOf(id)
 		if err != nil {
@@ -35,13 +35,13 @@ func (t *task) estimateAhead(ids []schema.TableID) {
 }
 
 // EstimateRows implements [cdc.Catalog].
-func (t *task) EstimateRows(table cdc.TableID) (int64, error) {
+func (t *task) EstimateRows(table sourcedb.TableID) (int64, error) {
 	size, err := t.EstimateSize(table)
 	return size.Rows, err
 }
 
-// EstimateSize implements [cdc.SizeEstimator].
-func (t *task) EstimateSize(table cdc.TableID) (_ tablescan.Size, err error) {
+// EstimateSize implements [sourcedb.SizeEstimator].
+func (t *task) EstimateSize(table sourcedb.TableID) (_ tablescan.Size, err error) {
 	size, isKnown := t.estimates.sizes[table]
 	delete(t.estimates.sizes, table)
 	if !isKnown || time.Since(t.estimates.readAt) >= time.Minute {

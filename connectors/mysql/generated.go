@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/conditions"
@@ -21,7 +21,7 @@ import (
 
 // readChanges is [values.ImageReader.Read], with the generated columns that after images lack.
 func (s *sender) readChanges(
-	ctx context.Context, table *mappedTable, rows values.Rows, each func(before, after *cdc.Row) error,
+	ctx context.Context, table *mappedTable, rows values.Rows, each func(before, after *sourcedb.Row) error,
 ) error {
 	unlogged := table.images.Unlogged(rows)
 	if len(unlogged) == 0 {
@@ -34,7 +34,7 @@ func (s *sender) readChanges(
 	}
 
 	isSameTable := false // the log has shown that the lookup has read this table
-	return table.images.Read(rows, func(before, after *cdc.Row) error {
+	return table.images.Read(rows, func(before, after *sourcedb.Row) error {
 		if after == nil || lookup == nil {
 			return each(before, after)
 		}

@@ -8,6 +8,7 @@ import (
 	"uuid"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -19,9 +20,9 @@ const lockedPause = 3 * time.Second
 // incremental is the stream's [cdc.ChunkReader]. Before each chunk it notes where the log ends, and makes sure that a
 // query sees all transactions up to there. If the table's definition changes before the fence, the chunk is read again.
 type incremental struct {
-	scan    *tableScan // of the first job; nil before its first chunk
-	highest cdc.Bound  // rows after it are new, and come from the log
-	fence   *fence     // of the last chunk; nil before the first
+	scan    *tableScan     // of the first job; nil before its first chunk
+	highest sourcedb.Bound // rows after it are new, and come from the log
+	fence   *fence         // of the last chunk; nil before the first
 }
 
 // fence is the [cdc.Fence] of a chunk.
@@ -52,7 +53,7 @@ func (s *stream) ReadChunk(ctx context.Context, w *cdc.Window) (_ cdc.Fence, err
 	if errors.Is(f.err, server.ErrLocked) {
 		const text = "an incremental snapshot waits for a lock of another session"
 		s.status.Warn(cdc.Warning{Subject: w.Job.Table.String(), Message: text})
-		return nil, &cdc.WaitError{Reason: "a lock of another session", Pause: lockedPause}
+		return nil, &sourcedb.WaitError{Reason: "a lock of another session", Pause: lockedPause}
 	}
 
 	s.incremental.fence = f
@@ -82,7 +83,7 @@ func (f *fence) Pass() error {
 	default:
 		return f.err
 	}
-	return &cdc.WaitError{}
+	return &sourcedb.WaitError{}
 }
 
 // discardChunk has the chunk read again, with a new scan, if its table is one that has changed.
@@ -118,12 +119,12 @@ func (s *stream) applyCorrection(table *schema.Table) {
 	clear(s.tableMaps)
 }
 
-func (s *stream) beginScan(ctx context.Context, job *cdc.Job) (_ *tableScan, err error) {
+func (s *stream) beginScan(ctx context.Context, job *sourcedb.Job) (_ *tableScan, err error) {
 	id := schema.FromCDC(job.Table)
 	if !s.settings.IsCaptured(id) {
 		return nil, cdc.ErrTableGone
 	}
-	if job.SignalID == cdc.SchemaChangeSignal && s.settings.HasOverride(id) { // the job is older than the override
+	if job.SignalID == sourcedb.SchemaChangeSignal && s.settings.HasOverride(id) { // the job is older than the override
 		return nil, errors.New("it would send the rows that snapshot.select.statement.overrides leaves out")
 	}
 

@@ -10,7 +10,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
@@ -19,13 +19,13 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
-// PrepareJoin implements [cdc.Joiner].
-func (t *task) PrepareJoin() cdc.OpenJoin {
+// PrepareJoin implements [sourcedb.Joiner].
+func (t *task) PrepareJoin() sourcedb.OpenJoin {
 	return joinOver(t.settings, t.conn.Another)
 }
 
-// EndOfLog implements [cdc.Joiner].
-func (t *task) EndOfLog() (cdc.Place, error) {
+// EndOfLog implements [sourcedb.Joiner].
+func (t *task) EndOfLog() (sourcedb.Place, error) {
 	end, err := t.conn.LogEnd()
 	return placeOf(t.conn.Identity, end), err
 }
@@ -44,15 +44,15 @@ func checkDocuments(ctx context.Context, raw map[string]string) error {
 	return s.CheckDocuments(ctx, joinOver(s, conn.Another))
 }
 
-// joinSession is the [cdc.JoinSession].
+// joinSession is the [sourcedb.JoinSession].
 type joinSession struct {
 	settings     *config.Settings
 	conn         *server.Conn
 	stopAborting func() bool
 }
 
-func joinOver(s *config.Settings, connect func(context.Context) (*server.Conn, error)) cdc.OpenJoin {
-	return func(ctx context.Context) (cdc.JoinSession, error) {
+func joinOver(s *config.Settings, connect func(context.Context) (*server.Conn, error)) sourcedb.OpenJoin {
+	return func(ctx context.Context) (sourcedb.JoinSession, error) {
 		conn, err := connect(ctx)
 		if err != nil {
 			return nil, err
@@ -73,7 +73,7 @@ func (j *joinSession) Close() {
 	j.conn.Close()
 }
 
-func (j *joinSession) Tables() (tables []cdc.TableID, _ error) {
+func (j *joinSession) Tables() (tables []sourcedb.TableID, _ error) {
 	ids, err := j.conn.Tables(j.settings.IsCaptured)
 	for _, id := range ids {
 		tables = append(tables, schema.ToCDC(id))
@@ -83,7 +83,7 @@ func (j *joinSession) Tables() (tables []cdc.TableID, _ error) {
 
 func (j *joinSession) AwaitCommits() error { return j.conn.AwaitVisible() }
 
-func (j *joinSession) Open(v cdc.Version) (*cdc.JoinedTable, error) {
+func (j *joinSession) Open(v sourcedb.Version) (*sourcedb.JoinedTable, error) {
 	t, err := j.open(v.ID)
 	if server.IsMissing(err) {
 		return nil, tablescan.ErrChanged
@@ -91,7 +91,7 @@ func (j *joinSession) Open(v cdc.Version) (*cdc.JoinedTable, error) {
 	return t, err
 }
 
-func (j *joinSession) open(id cdc.TableID) (*cdc.JoinedTable, error) {
+func (j *joinSession) open(id sourcedb.TableID) (*sourcedb.JoinedTable, error) {
 	present, err := j.conn.DefinitionOf(schema.FromCDC(id))
 	if err != nil {
 		return nil, err
@@ -110,15 +110,15 @@ func (j *joinSession) open(id cdc.TableID) (*cdc.JoinedTable, error) {
 		return nil, err
 	}
 
-	t := &cdc.JoinedTable{Table: scan.capture.Events, Key: definition.Key, Indexes: indexesOf(definition), Quote: server.QuoteName}
-	t.Scan = func(r cdc.TableRead) cdc.Scan {
+	t := &sourcedb.JoinedTable{Table: scan.capture.Events, Key: definition.Key, Indexes: indexesOf(definition), Quote: server.QuoteName}
+	t.Scan = func(r sourcedb.TableRead) sourcedb.Scan {
 		lookup := joinScan{scan}
 		lookup.filter = lookupCondition(r, scan.capture, scan.chunker)
 		return lookup
 	}
 	for _, key := range keys {
 		parent := schema.ToCDC(j.conn.Dialect.Normalize(key.Parent))
-		t.ForeignKeys = append(t.ForeignKeys, cdc.ForeignKey{Table: id, Parent: parent, Columns: key.Columns, ParentColumns: key.ParentColumns})
+		t.ForeignKeys = append(t.ForeignKeys, sourcedb.ForeignKey{Table: id, Parent: parent, Columns: key.Columns, ParentColumns: key.ParentColumns})
 	}
 	for _, name := range definition.ColumnNames() {
 		collation := scan.chunker.CollationOf(name)
@@ -133,7 +133,7 @@ func (j *joinSession) open(id cdc.TableID) (*cdc.JoinedTable, error) {
 }
 
 // indexesOf ends each index before its first expression.
-func indexesOf(table *schema.Table) (indexes []cdc.Index) {
+func indexesOf(table *schema.Table) (indexes []sourcedb.Index) {
 	for _, index := range table.Indexes {
 		var columns []string
 		for _, part := range index.Parts {
@@ -143,18 +143,18 @@ func indexesOf(table *schema.Table) (indexes []cdc.Index) {
 			columns = append(columns, part.Column)
 		}
 		if len(columns) > 0 {
-			indexes = append(indexes, cdc.Index{Columns: columns, IsUnique: index.IsUnique && len(columns) == len(index.Parts)})
+			indexes = append(indexes, sourcedb.Index{Columns: columns, IsUnique: index.IsUnique && len(columns) == len(index.Parts)})
 		}
 	}
 	return indexes
 }
 
-// joinScan is the [cdc.Scan] of the rows that meet its filter.
+// joinScan is the [sourcedb.Scan] of the rows that meet its filter.
 type joinScan struct {
 	tableScan
 }
 
-func (s joinScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+func (s joinScan) NextBound(within sourcedb.Chunk, rows int) (sourcedb.Bound, error) {
 	bound, err := s.chunker.Where(s.filter).NextBound(s.conn, server.Range{After: within.After, Last: within.Last}, rows)
 	if err != nil {
 		return nil, s.explain(err)
@@ -162,8 +162,8 @@ func (s joinScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
 	return bound, nil
 }
 
-// CountRows implements [cdc.RowCounter].
-func (s joinScan) CountRows(within cdc.Chunk, limit int) (int, error) {
+// CountRows implements [sourcedb.RowCounter].
+func (s joinScan) CountRows(within sourcedb.Chunk, limit int) (int, error) {
 	rows := s.chunker.Where(s.filter).Select("1", server.Range{After: within.After, Last: within.Last})
 	count, err := s.conn.Row(1, fmt.Sprintf("SELECT COUNT(*) FROM (%s LIMIT %d) AS counted", rows, limit))
 	if err != nil {
@@ -172,14 +172,14 @@ func (s joinScan) CountRows(within cdc.Chunk, limit int) (int, error) {
 	return strconv.Atoi(count[0])
 }
 
-func (s joinScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s joinScan) Read(ctx context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	return s.explain(s.tableScan.Read(ctx, c, emit))
 }
 
 func (s joinScan) explain(err error) error {
 	switch code := server.Code(err); {
 	case slices.Contains(refusalsOfLookups, code):
-		return cdc.ErrLookupRefused
+		return sourcedb.ErrLookupRefused
 	case code == mysql.ER_TABLE_DEF_CHANGED:
 		return tablescan.ErrChanged
 	}

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -48,7 +48,7 @@ func (t *task) settleKeylessTables(ctx context.Context, v *view) (isUsable bool,
 
 	jobs := t.replicas.Jobs()
 	isLoaded := func(id schema.TableID) bool {
-		hasJob := slices.ContainsFunc(jobs, func(job cdc.Job) bool { return job.Table == schema.ToCDC(id) })
+		hasJob := slices.ContainsFunc(jobs, func(job sourcedb.Job) bool { return job.Table == schema.ToCDC(id) })
 		return hasJob || !t.replicas.Wants(schema.ToCDC(id), 0)
 	}
 	if hasTried := v.mustBeExact != nil; hasTried || !slices.ContainsFunc(v.inexact, isLoaded) {
@@ -104,7 +104,7 @@ func (v *view) lockBusyTables(ctx context.Context, conn *server.Conn, tables []s
 
 // readWithoutView reads a table without a key whose engine has no snapshots, such as MyISAM. A query of such a table returns the rows
 // that it had when the query began. So at the first row, the binlog must have no change of the table since the view's position.
-func (s *rangeScan) readWithoutView(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s *rangeScan) readWithoutView(ctx context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	other, err := s.conn.Another(ctx)
 	if err != nil {
 		return err
@@ -118,14 +118,14 @@ func (s *rangeScan) readWithoutView(ctx context.Context, c cdc.Chunk, emit func(
 		}
 		written, err := other.WrittenAmong(ctx, []schema.TableID{s.id()}, s.exactAt, end)
 		if len(written) > 0 {
-			return &cdc.WaitError{Reason: "table " + s.id().String() + " has neither a key nor transactions, and is written whenever " +
+			return &sourcedb.WaitError{Reason: "table " + s.id().String() + " has neither a key nor transactions, and is written whenever " +
 				"its load begins. Give it a key, convert it to InnoDB, or stop its writers for a moment"}
 		}
 		return err
 	})
 
 	s.columns = nil // so that emit gets the first row
-	err = s.tableScan.Read(ctx, c, func(table *cdc.Table, row *cdc.Row) error {
+	err = s.tableScan.Read(ctx, c, func(table *sourcedb.Table, row *sourcedb.Row) error {
 		if err := checkUnwritten(); err != nil {
 			return err
 		}
@@ -148,14 +148,14 @@ func (s *snapshot) failInexactLoads() {
 }
 
 // explainInexact returns the error for a table for which the view is not exact.
-func (v *view) explainInexact(conn *server.Conn, s *config.Settings, id schema.TableID) *cdc.RangeError {
+func (v *view) explainInexact(conn *server.Conn, s *config.Settings, id schema.TableID) *sourcedb.RangeError {
 	const problem = "it has no key, and was written during each attempt to begin its load"
 	switch {
 	case server.IsDenied(v.lockErr):
 		grant := conn.Grant("LOCK TABLES", server.QuoteName(id.Database)+".*")
-		return &cdc.RangeError{Err: fmt.Errorf("%s. Give it a key, or allow a short lock on it: %s", problem, grant), Statement: grant}
+		return &sourcedb.RangeError{Err: fmt.Errorf("%s. Give it a key, or allow a short lock on it: %s", problem, grant), Statement: grant}
 	case s.LockingMode == "none":
-		return &cdc.RangeError{Err: errors.New(problem + ". Give it a key, or remove snapshot.locking.mode=none")}
+		return &sourcedb.RangeError{Err: errors.New(problem + ". Give it a key, or remove snapshot.locking.mode=none")}
 	}
-	return &cdc.RangeError{Err: errors.New(problem + ". Give it a key, or keep its transactions short")}
+	return &sourcedb.RangeError{Err: errors.New(problem + ". Give it a key, or keep its transactions short")}
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -89,7 +89,7 @@ func (t *task) hasSchemaChanged() (bool, error) {
 }
 
 // addLaterNames completes the version of a table.
-func (t *task) addLaterNames(v *cdc.Version, table *schema.Table) {
+func (t *task) addLaterNames(v *sourcedb.Version, table *schema.Table) {
 	if len(t.unreadRenames.statements) == 0 {
 		return
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/internal/wait"
 )
@@ -19,7 +19,7 @@ import (
 //     not stop a cutover, a transaction only counts if it stays open for a while, and if a read lock on the captured tables is not
 //     granted at once. One that commits meanwhile shows in the binlog.
 
-var _ cdc.WriteFinder = (*task)(nil)
+var _ sourcedb.WriteFinder = (*task)(nil)
 
 const (
 	tableLocksQuery = `SELECT DISTINCT object_schema, object_name, lock_type FROM performance_schema.metadata_locks
@@ -29,7 +29,7 @@ const (
 		WHERE trx_rows_modified > 0`
 )
 
-// WhyWritesAreUnseen implements [cdc.WriteFinder].
+// WhyWritesAreUnseen implements [sourcedb.WriteFinder].
 func (t *task) WhyWritesAreUnseen() (string, error) {
 	if locks, err := t.readTableLocks(); len(locks) > 0 || err != nil {
 		return "", err
@@ -45,8 +45,8 @@ func (t *task) WhyWritesAreUnseen() (string, error) {
 	}
 }
 
-// FindOpenWrites implements [cdc.WriteFinder].
-func (t *task) FindOpenWrites(ctx context.Context) (tables []cdc.TableID, other string, err error) {
+// FindOpenWrites implements [sourcedb.WriteFinder].
+func (t *task) FindOpenWrites(ctx context.Context) (tables []sourcedb.TableID, other string, err error) {
 	locks, err := t.readTableLocks()
 	if len(locks) == 0 && err == nil {
 		other, err = t.findLastingWriter(ctx)
@@ -57,7 +57,7 @@ func (t *task) FindOpenWrites(ctx context.Context) (tables []cdc.TableID, other 
 
 	for _, lock := range locks {
 		if lock[2] == "SHARED_WRITE" || lock[2] == "SHARED_WRITE_LOW_PRIO" {
-			tables = append(tables, cdc.TableID{Namespace: lock[0], Name: lock[1]})
+			tables = append(tables, sourcedb.TableID{Namespace: lock[0], Name: lock[1]})
 		}
 	}
 	return tables, other, nil

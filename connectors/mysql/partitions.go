@@ -4,19 +4,19 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
-var _ cdc.Confiner = (*rangeScan)(nil)
+var _ sourcedb.Confiner = (*rangeScan)(nil)
 
-// QuoteName implements [cdc.Confiner].
+// QuoteName implements [sourcedb.Confiner].
 func (*rangeScan) QuoteName(name string) string { return server.QuoteName(name) }
 
-// Confine implements [cdc.Confiner].
+// Confine implements [sourcedb.Confiner].
 func (s *rangeScan) Confine(condition string) { s.chunker.Confine(condition) }
 
 // replicatePartitions tells the replicator which rows a statement has changed without logging them. old is the table before the
@@ -26,7 +26,7 @@ func (s *sender) replicatePartitions(query binlog.Query, old, table *schema.Tabl
 	if query.DropsRows {
 		if bounds, mayHaveRows := s.boundsOf(query, old); mayHaveRows {
 			const reason = "a statement such as DROP PARTITION has changed rows without logging them"
-			s.replicas.RewritePartitions(id, 0, cdc.PartitionChange{Bounds: bounds, Reason: reason})
+			s.replicas.RewritePartitions(id, 0, sourcedb.PartitionChange{Bounds: bounds, Reason: reason})
 		}
 	}
 

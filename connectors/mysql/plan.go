@@ -6,6 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/internal/dbidentity"
@@ -34,7 +35,7 @@ func openPlanner(s *config.Settings) cdc.OpenPlanner {
 }
 
 // DefineForPlan implements [cdc.Planner]. The task changes nothing in the server.
-func (t *task) DefineForPlan(context.Context) (inventory cdc.Inventory, err error) {
+func (t *task) DefineForPlan(context.Context) (inventory sourcedb.Inventory, err error) {
 	s := t.settings
 	captured, err := t.conn.Tables(s.IsCaptured)
 	if err != nil {
@@ -46,7 +47,7 @@ func (t *task) DefineForPlan(context.Context) (inventory cdc.Inventory, err erro
 	}
 
 	inventory.Domain = table.Domain{HasInvalidDates: true, OnlyFiniteNumbers: true, OnlyUsualYears: true}
-	inventory.Sizes = map[cdc.TableID]tablescan.Size{}
+	inventory.Sizes = map[sourcedb.TableID]tablescan.Size{}
 	for _, id := range t.conn.EachTable(captured, server.SizeQuery, server.DefinitionQuery) {
 		size, err := t.conn.SizeOf(id)
 		if err != nil {
@@ -65,7 +66,7 @@ func (t *task) DefineForPlan(context.Context) (inventory cdc.Inventory, err erro
 			t.defineReplica(definition.Table, nil)
 		}
 	}
-	t.replicas.DropUnless(func(id cdc.TableID, _ uint32) bool {
+	t.replicas.DropUnless(func(id sourcedb.TableID, _ uint32) bool {
 		_, isThere := inventory.Sizes[id]
 		return isThere
 	})

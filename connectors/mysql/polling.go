@@ -11,6 +11,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -86,7 +87,7 @@ func (s *polledSession) Close() {
 	}
 }
 
-func (s *polledSession) Structures() cdc.StructureReader {
+func (s *polledSession) Structures() sourcedb.StructureReader {
 	return &task{settings: s.settings, conn: s.conn, tables: s.tables.WithCatalog(schema.NewCatalog(s.conn.Dialect))}
 }
 
@@ -153,7 +154,7 @@ func (s *polledSession) describe(scan *polledScan) (*polling.Table, error) {
 		return nil, err
 	}
 
-	scan.key = scan.capture.NextVersion(cdc.Version{}, nil).Key
+	scan.key = scan.capture.NextVersion(sourcedb.Version{}, nil).Key
 	if scan.object.SQL != "" {
 		scan.chunker = server.NewQueryChunker(d, scan.object.SQL)
 	} else if scan.chunker, err = server.NewChunker(s.conn, d, scan.key, ""); err != nil {
@@ -173,7 +174,7 @@ func (s *polledSession) describe(scan *polledScan) (*polling.Table, error) {
 	}, nil
 }
 
-func (s *polledSession) Begin(_ context.Context, scans ...cdc.Scan) (err error) {
+func (s *polledSession) Begin(_ context.Context, scans ...sourcedb.Scan) (err error) {
 	if !s.isFrozen {
 		err = s.conn.Exec("START TRANSACTION READ ONLY")
 	}
@@ -196,8 +197,8 @@ func (s *polledSession) End() error {
 // These are found by type assertions.
 var _ interface {
 	polling.CursorScan
-	cdc.LockWatcher
-	cdc.ColumnScan
+	sourcedb.LockWatcher
+	sourcedb.ColumnScan
 } = (*polledScan)(nil)
 
 // polledScan is a rangeScan for the present definition of a table. It is also the [polling.CursorScan].
@@ -213,7 +214,7 @@ func (s *polledScan) explain(err error) error {
 	}
 
 	explained := explainRange(s.conn, schema.FromCDC(s.object.ID), err)
-	if _, isWait := errors.AsType[*cdc.WaitError](explained); s.object.SQL != "" && !isWait {
+	if _, isWait := errors.AsType[*sourcedb.WaitError](explained); s.object.SQL != "" && !isWait {
 		return err
 	}
 	return explained
@@ -271,7 +272,7 @@ func (s *polledScan) highestIn(rows *server.Chunker, name string) (string, error
 	return row[0], nil
 }
 
-func (s *polledScan) ReadFrom(ctx context.Context, column, lowest string, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s *polledScan) ReadFrom(ctx context.Context, column, lowest string, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	d, narrowed := s.capture.Definition, s.rangeScan
 	narrowed.filter = server.QuoteName(column) + " >= " + server.QuoteText(lowest)
 	if d.Columns[d.Column(column)].Type == "timestamp" && s.capture.Values.HasComputedColumns() {
@@ -279,9 +280,9 @@ func (s *polledScan) ReadFrom(ctx context.Context, column, lowest string, emit f
 		narrowed.filter = fmt.Sprintf("%s >= CONVERT_TZ(%s, '+00:00', @@time_zone) - INTERVAL 1 HOUR",
 			server.QuoteName(column), server.QuoteText(lowest))
 	}
-	return narrowed.Read(ctx, cdc.Chunk{}, emit)
+	return narrowed.Read(ctx, sourcedb.Chunk{}, emit)
 }
 
 func (s *polledScan) IsIndexed(_ context.Context, column string) (bool, error) {
-	return slices.ContainsFunc(indexesOf(s.capture.Definition), func(i cdc.Index) bool { return i.Columns[0] == column }), nil
+	return slices.ContainsFunc(indexesOf(s.capture.Definition), func(i sourcedb.Index) bool { return i.Columns[0] == column }), nil
 }

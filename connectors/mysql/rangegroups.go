@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -30,21 +31,21 @@ const (
 	maxShareTime = 2 * time.Second
 )
 
-// groupedScan is the [cdc.Scan] of a table whose rows are in memory.
+// groupedScan is the [sourcedb.Scan] of a table whose rows are in memory.
 type groupedScan struct {
 	capture *captures.Capture
 	index   int             // in its group
 	rows    *values.Fetched // nil until they are read
 }
 
-func (*groupedScan) NextBound(cdc.Chunk, int) (cdc.Bound, error) { return nil, nil }
+func (*groupedScan) NextBound(sourcedb.Chunk, int) (sourcedb.Bound, error) { return nil, nil }
 
-func (g *groupedScan) Read(_ context.Context, _ cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
-	return g.capture.Values.ReadFetched(g.rows, func(row *cdc.Row) error { return emit(g.capture.Events, row) })
+func (g *groupedScan) Read(_ context.Context, _ sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
+	return g.capture.Values.ReadFetched(g.rows, func(row *sourcedb.Row) error { return emit(g.capture.Events, row) })
 }
 
-// ReadGroup implements [cdc.GroupReader].
-func (s *rangeSession) ReadGroup(ctx context.Context, tables []cdc.RangeTable, isExact []bool) ([]cdc.Scan, cdc.Place, error) {
+// ReadGroup implements [sourcedb.GroupReader].
+func (s *rangeSession) ReadGroup(ctx context.Context, tables []sourcedb.RangeTable, isExact []bool) ([]sourcedb.Scan, sourcedb.Place, error) {
 	wanted := make([]*captures.Capture, len(tables))
 	for i, t := range tables {
 		var definition *schema.Table
@@ -52,7 +53,7 @@ func (s *rangeSession) ReadGroup(ctx context.Context, tables []cdc.RangeTable, i
 			continue
 		}
 		if err := s.awaitPlace(t.Place); err != nil {
-			return nil, cdc.Place{}, err
+			return nil, sourcedb.Place{}, err
 		}
 		if capture, err := s.captureOf(definition); err == nil {
 			wanted[i] = capture
@@ -65,7 +66,7 @@ func (s *rangeSession) ReadGroup(ctx context.Context, tables []cdc.RangeTable, i
 }
 
 // FetchTables is ReadGroup for a copy.
-func (s *polledSession) FetchTables(ctx context.Context, scans []cdc.Scan) ([]cdc.Scan, error) {
+func (s *polledSession) FetchTables(ctx context.Context, scans []sourcedb.Scan) ([]sourcedb.Scan, error) {
 	wanted := make([]*captures.Capture, len(scans))
 	for i, scan := range scans {
 		if polled, isOpen := scan.(*polledScan); isOpen && (!s.isFrozen || s.pool != nil) {
@@ -120,7 +121,7 @@ func (s *polledSession) withPooledConnections() connectionLender {
 }
 
 // fetchGroup returns a scan or nil for each capture, which may be nil too.
-func (s *rangeSession) fetchGroup(wanted []*captures.Capture, withConnection connectionLender) []cdc.Scan {
+func (s *rangeSession) fetchGroup(wanted []*captures.Capture, withConnection connectionLender) []sourcedb.Scan {
 	var group []*groupedScan
 	for i, capture := range wanted {
 		if capture != nil && !capture.Values.HasComputedColumns() && s.settings.SnapshotChunkRows == 0 {
@@ -139,7 +140,7 @@ func (s *rangeSession) fetchGroup(wanted []*captures.Capture, withConnection con
 	}
 	running.Wait()
 
-	scans := make([]cdc.Scan, len(wanted))
+	scans := make([]sourcedb.Scan, len(wanted))
 	for _, g := range group {
 		if g.rows != nil && g.rows.Len() <= maxGroupedRows {
 			scans[g.index] = g

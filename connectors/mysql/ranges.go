@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
@@ -35,18 +36,18 @@ func (t *task) loadsRanges() bool {
 	return t.replicas != nil && t.replicas.LoadsRanges()
 }
 
-// DescribeRanges implements [cdc.RangeStream].
-func (s *stream) DescribeRanges(id cdc.TableID, _ uint32) (json.RawMessage, error) {
+// DescribeRanges implements [sourcedb.RangeStream].
+func (s *stream) DescribeRanges(id sourcedb.TableID, _ uint32) (json.RawMessage, error) {
 	return json.Marshal(s.tables.Catalog.Table(schema.FromCDC(id)))
 }
 
-// HasPassed implements [cdc.RangeStream]. The scanner is ahead of the offset where the server has skipped transactions.
-func (s *stream) HasPassed(p cdc.Place) bool {
+// HasPassed implements [sourcedb.RangeStream]. The scanner is ahead of the offset where the server has skipped transactions.
+func (s *stream) HasPassed(p sourcedb.Place) bool {
 	base, _ := s.offset.Position.SplitFile()
 	return s.scanner.HasReached(binlog.Position{File: fmt.Sprintf("%s%06d", base, p.File), Pos: p.Offset})
 }
 
-// NoteRangeError implements [cdc.RangeStream]. No error of this connector has details.
+// NoteRangeError implements [sourcedb.RangeStream]. No error of this connector has details.
 func (s *stream) NoteRangeError([]byte) bool { return false }
 
 // openScanner returns the session in which a worker reads ranges and previews documents.
@@ -57,19 +58,19 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 	}
 
 	connect := func(ctx context.Context) (*server.Conn, error) { return server.Connect(ctx, &s.Connection) }
-	openRanges := func(ctx context.Context, status *cdc.Status) (cdc.RangeSession, error) {
+	openRanges := func(ctx context.Context, status *cdc.Status) (sourcedb.RangeSession, error) {
 		return openRangeSession(ctx, s, status)
 	}
 	session := cdc.WithPlans(s.NewSession(openRanges, joinOver(s, connect)), openPlanner(s))
 	return dbobjects.WithHandler(session, objects.NewHandler(&s.Connection)), nil
 }
 
-// rangeSession is the [cdc.RangeSession].
+// rangeSession is the [sourcedb.RangeSession].
 type rangeSession struct {
 	settings *config.Settings
 	conn     *server.Conn
 	tables   *captures.Tables // without a catalog
-	visible  cdc.Place        // queries are known to see all transactions before it
+	visible  sourcedb.Place   // queries are known to see all transactions before it
 }
 
 // rangeSettings returns the statements that prepare the connection of a reader.
@@ -77,7 +78,7 @@ func rangeSettings() []string {
 	return []string{"SET lock_wait_timeout=1", "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"}
 }
 
-func openRangeSession(ctx context.Context, s *config.Settings, status *cdc.Status) (cdc.RangeSession, error) {
+func openRangeSession(ctx context.Context, s *config.Settings, status *cdc.Status) (sourcedb.RangeSession, error) {
 	conn, err := server.Connect(ctx, &s.Connection)
 	if err != nil {
 		return nil, err
@@ -97,21 +98,21 @@ func newRangeSession(s *config.Settings, conn *server.Conn, status *cdc.Status) 
 
 func (s *rangeSession) Close() { s.conn.Close() }
 
-func (s *rangeSession) Classify(err error) cdc.Failure { return classify(err) }
+func (s *rangeSession) Classify(err error) sourcedb.Failure { return classify(err) }
 
 func (s *rangeSession) End() error { return s.conn.Exec("ROLLBACK") }
 
-func (s *rangeSession) Open(_ context.Context, t cdc.RangeTable) (cdc.RangeScan, error) {
+func (s *rangeSession) Open(_ context.Context, t sourcedb.RangeTable) (sourcedb.RangeScan, error) {
 	var definition *schema.Table
 	if err := json.Unmarshal(t.Details, &definition); err != nil || definition == nil {
-		return cdc.RangeScan{}, errors.Join(tablescan.ErrChanged, err)
+		return sourcedb.RangeScan{}, errors.Join(tablescan.ErrChanged, err)
 	}
 
 	scan, err := s.open(t, definition)
 	return scan, explainRange(s.conn, definition.ID, err)
 }
 
-func (s *rangeSession) open(t cdc.RangeTable, definition *schema.Table) (none cdc.RangeScan, err error) {
+func (s *rangeSession) open(t sourcedb.RangeTable, definition *schema.Table) (none sourcedb.RangeScan, err error) {
 	if err := s.awaitPlace(t.Place); err != nil {
 		return none, err
 	}
@@ -137,8 +138,8 @@ func (s *rangeSession) captureOf(definition *schema.Table) (*captures.Capture, e
 	return captures.NewCapture(s.settings, definition, rules, s.tables.OptionsFor(definition), connectapi.StringSchema)
 }
 
-func (s *rangeSession) asRangeScan(scan cdc.Scan, chunker *server.Chunker, rows int) cdc.RangeScan {
-	return cdc.RangeScan{
+func (s *rangeSession) asRangeScan(scan sourcedb.Scan, chunker *server.Chunker, rows int) sourcedb.RangeScan {
+	return sourcedb.RangeScan{
 		Scan:          scan,
 		Order:         chunker.Order(),
 		Rows:          cmp.Or(s.settings.SnapshotChunkRows, rows),
@@ -147,7 +148,7 @@ func (s *rangeSession) asRangeScan(scan cdc.Scan, chunker *server.Chunker, rows 
 }
 
 // awaitPlace returns when queries see all transactions before a place of the stream.
-func (s *rangeSession) awaitPlace(p cdc.Place) error {
+func (s *rangeSession) awaitPlace(p sourcedb.Place) error {
 	if s.visible.Covers(p) {
 		return nil
 	}
@@ -157,7 +158,7 @@ func (s *rangeSession) awaitPlace(p cdc.Place) error {
 		return err
 	}
 	if !end.Covers(p) {
-		return cdc.ErrOtherLog
+		return sourcedb.ErrOtherLog
 	}
 	if err := s.conn.AwaitVisible(); err != nil {
 		return err
@@ -166,27 +167,27 @@ func (s *rangeSession) awaitPlace(p cdc.Place) error {
 	return nil
 }
 
-func (s *rangeSession) logEnd() (cdc.Place, error) {
+func (s *rangeSession) logEnd() (sourcedb.Place, error) {
 	end, err := s.conn.LogEnd()
 	return placeOf(s.conn.Identity, end), err
 }
 
 // Begin reads one row, since InnoDB takes the snapshot of a transaction at its first read. So the snapshot is newer than the
 // lock, and no table can be rebuilt or replaced in between.
-func (s *rangeSession) Begin(_ context.Context, opened cdc.RangeScan) (cdc.Place, error) {
+func (s *rangeSession) Begin(_ context.Context, opened sourcedb.RangeScan) (sourcedb.Place, error) {
 	scan := opened.Scan.(*rangeScan)
 	err := s.conn.Exec("START TRANSACTION READ ONLY", "SELECT 1 FROM "+server.QuoteTable(scan.id())+" LIMIT 1")
 	if err == nil {
 		err = scan.checkDefinition()
 	}
 	if err != nil {
-		return cdc.Place{}, explainRange(s.conn, scan.id(), err)
+		return sourcedb.Place{}, explainRange(s.conn, scan.id(), err)
 	}
 	return s.logEnd()
 }
 
 // BeginExact opens a view as keyless.go describes.
-func (s *rangeSession) BeginExact(ctx context.Context, opened []cdc.RangeScan) (cdc.Place, error) {
+func (s *rangeSession) BeginExact(ctx context.Context, opened []sourcedb.RangeScan) (sourcedb.Place, error) {
 	v := &view{readers: []*server.Conn{s.conn}}
 	for _, o := range opened {
 		v.mustBeExact = append(v.mustBeExact, o.Scan.(*rangeScan).id())
@@ -201,10 +202,10 @@ func (s *rangeSession) BeginExact(ctx context.Context, opened []cdc.RangeScan) (
 		return err
 	})
 	if err != nil {
-		return cdc.Place{}, explainRange(s.conn, v.mustBeExact[0], err)
+		return sourcedb.Place{}, explainRange(s.conn, v.mustBeExact[0], err)
 	}
 	if len(v.inexact) > 0 {
-		return cdc.Place{}, v.explainInexact(s.conn, s.settings, v.inexact[0])
+		return sourcedb.Place{}, v.explainInexact(s.conn, s.settings, v.inexact[0])
 	}
 
 	for _, o := range opened {
@@ -216,19 +217,19 @@ func (s *rangeSession) BeginExact(ctx context.Context, opened []cdc.RangeScan) (
 			err = scan.checkDefinition()
 		}
 		if err != nil {
-			return cdc.Place{}, explainRange(s.conn, scan.id(), err)
+			return sourcedb.Place{}, explainRange(s.conn, scan.id(), err)
 		}
 	}
 
 	// The view is older than the locks. A statement in between would come after the place, and the stream would meet it too late.
 	changes, err := s.conn.ChangesSince(ctx, v.position)
 	if err == nil && slices.ContainsFunc(v.mustBeExact, changes.Affect) {
-		err = &cdc.WaitError{Reason: "a statement has changed the table while its load began"}
+		err = &sourcedb.WaitError{Reason: "a statement has changed the table while its load began"}
 	}
 	return placeOf(s.conn.Identity, v.position), err
 }
 
-// rangeScan is the [cdc.Scan] of a rangeSession.
+// rangeScan is the [sourcedb.Scan] of a rangeSession.
 type rangeScan struct {
 	tableScan
 	key      []string
@@ -239,7 +240,7 @@ type rangeScan struct {
 
 func (s *rangeScan) id() schema.TableID { return s.capture.Definition.ID }
 
-func (s *rangeScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+func (s *rangeScan) NextBound(within sourcedb.Chunk, rows int) (sourcedb.Bound, error) {
 	bound, err := s.tableScan.NextBound(within, rows)
 	if s.isPooled && server.Code(err) == mysql.ER_TABLE_DEF_CHANGED {
 		return nil, errAfterSnapshot
@@ -250,7 +251,7 @@ func (s *rangeScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
 	return bound, explainRange(s.conn, s.id(), err)
 }
 
-func (s *rangeScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s *rangeScan) Read(ctx context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	defer context.AfterFunc(ctx, s.conn.Abort)()
 	if s.exactAt.File != "" {
 		return explainRange(s.conn, s.id(), s.readWithoutView(ctx, c, emit))
@@ -268,11 +269,11 @@ func (s *rangeScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table,
 	return explainRange(s.conn, s.id(), err)
 }
 
-// Table implements [cdc.ColumnScan].
-func (s *rangeScan) Table() *cdc.Table { return s.capture.Events }
+// Table implements [sourcedb.ColumnScan].
+func (s *rangeScan) Table() *sourcedb.Table { return s.capture.Events }
 
-// ReadColumns implements [cdc.ColumnScan].
-func (s *rangeScan) ReadColumns(ctx context.Context, c cdc.Chunk, out *cdc.ColumnOutput, emit func(*cdc.Table, *cdc.Row) error) error {
+// ReadColumns implements [sourcedb.ColumnScan].
+func (s *rangeScan) ReadColumns(ctx context.Context, c sourcedb.Chunk, out *sourcedb.ColumnOutput, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	s.columns = out
 	defer func() { s.columns = nil }()
 
@@ -292,7 +293,7 @@ func (s *rangeScan) checkDefinition() error {
 
 	present, err := server.NewChunker(s.conn, definition, s.key, "")
 	if err == nil && present.Order() != s.chunker.Order() {
-		return cdc.ErrOtherOrder
+		return sourcedb.ErrOtherOrder
 	}
 	return err
 }
@@ -301,14 +302,14 @@ func (s *rangeScan) checkDefinition() error {
 func explainRange(conn *server.Conn, id schema.TableID, err error) error {
 	switch code := server.Code(err); {
 	case errors.Is(err, server.ErrUncommitted):
-		return &cdc.WaitError{Reason: "a transaction is in the binlog but not yet visible. Check the semi-synchronous replicas"}
+		return &sourcedb.WaitError{Reason: "a transaction is in the binlog but not yet visible. Check the semi-synchronous replicas"}
 	case code == mysql.ER_LOCK_WAIT_TIMEOUT:
-		return &cdc.WaitError{Reason: "another session has locked table " + id.String()}
+		return &sourcedb.WaitError{Reason: "another session has locked table " + id.String()}
 	case server.IsMissing(err), code == mysql.ER_BAD_FIELD_ERROR, code == mysql.ER_TABLE_DEF_CHANGED:
 		return tablescan.ErrChanged
 	case code == mysql.ER_TABLEACCESS_DENIED_ERROR, code == mysql.ER_COLUMNACCESS_DENIED_ERROR,
 		code == mysql.ER_DBACCESS_DENIED_ERROR:
-		return &cdc.RangeError{Err: err, Statement: conn.Grant("SELECT", server.QuoteTable(id))}
+		return &sourcedb.RangeError{Err: err, Statement: conn.Grant("SELECT", server.QuoteTable(id))}
 	}
 	return err
 }

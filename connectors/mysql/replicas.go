@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
@@ -22,20 +23,20 @@ import (
 // With replica.enabled the driver's replicator is told of each definition that the catalog gets. A table whose definition
 // the log does not settle is left to the next snapshot.
 
-func placeOf(server string, p binlog.Position) cdc.Place {
+func placeOf(server string, p binlog.Position) sourcedb.Place {
 	if p.File == "" {
-		return cdc.Place{}
+		return sourcedb.Place{}
 	}
 	name, number := p.SplitFile()
-	return cdc.Place{Log: server + " " + name, File: uint32(number), Offset: p.Pos}
+	return sourcedb.Place{Log: server + " " + name, File: uint32(number), Offset: p.Pos}
 }
 
-// Place implements [cdc.Placer].
-func (t *task) Place() cdc.Place {
+// Place implements [sourcedb.Placer].
+func (t *task) Place() sourcedb.Place {
 	return placeOf(t.offset.Server, t.offset.Position)
 }
 
-// FindEnd implements [cdc.EndFinder].
+// FindEnd implements [sourcedb.EndFinder].
 func (s *stream) FindEnd() (func() (bool, error), error) {
 	end, err := s.conn.LogEnd()
 	return func() (bool, error) { return s.scanner.HasReached(end) && !s.childReads.isUnderWay(), nil }, err
@@ -63,7 +64,7 @@ func (t *task) defineReplica(table *schema.Table, alteration *captures.Alteratio
 	known.ID = id
 	capture, err := t.tables.CaptureOf(table)
 	if err != nil {
-		t.replicas.Define(cdc.Version{ID: id, Problem: err.Error(), Note: known.Note})
+		t.replicas.Define(sourcedb.Version{ID: id, Problem: err.Error(), Note: known.Note})
 		return
 	}
 	v := capture.NextVersion(known, alteration)
@@ -79,7 +80,7 @@ func (t *task) defineCatalog() {
 	}
 	t.definedCatalog = t.tables.Catalog
 
-	t.replicas.DropUnless(func(id cdc.TableID, _ uint32) bool { return t.settings.IsCaptured(schema.FromCDC(id)) })
+	t.replicas.DropUnless(func(id sourcedb.TableID, _ uint32) bool { return t.settings.IsCaptured(schema.FromCDC(id)) })
 	for _, table := range t.tables.Catalog.Tables() {
 		t.defineReplica(t.withInputs(table), nil)
 	}
@@ -102,7 +103,7 @@ func (t *task) withInputs(table *schema.Table) *schema.Table {
 
 // DefineTables implements [cdc.TableDefiner].
 func (s *snapshot) DefineTables() error {
-	isInView, isDefined := map[cdc.TableID]bool{}, map[schema.TableID]bool{}
+	isInView, isDefined := map[sourcedb.TableID]bool{}, map[schema.TableID]bool{}
 	for _, definition := range s.view.definitions.tables {
 		table := definition.Table
 		isInView[schema.ToCDC(table.ID)] = true
@@ -119,15 +120,15 @@ func (s *snapshot) DefineTables() error {
 	}
 
 	// The server does not list a table that the user may not read.
-	isHidden := func(id cdc.TableID) bool {
+	isHidden := func(id sourcedb.TableID) bool {
 		table := schema.FromCDC(id)
 		return !isInView[id] && (s.tables.Catalog.Table(table) != nil || slices.Contains(s.view.definitions.denied, table))
 	}
-	s.replicas.DropUnless(func(id cdc.TableID, _ uint32) bool {
+	s.replicas.DropUnless(func(id sourcedb.TableID, _ uint32) bool {
 		return s.settings.IsCaptured(schema.FromCDC(id)) && (isInView[id] || isHidden(id))
 	})
 
-	hasJob := map[cdc.TableID]bool{}
+	hasJob := map[sourcedb.TableID]bool{}
 	for _, job := range s.replicas.Jobs() {
 		if hasJob[job.Table] = true; isHidden(job.Table) {
 			grant := s.conn.Grant("SELECT", server.QuoteTable(schema.FromCDC(job.Table)))
@@ -182,7 +183,7 @@ func (s *sender) replicateStatement(query binlog.Query, before map[schema.TableI
 }
 
 // showOmissions names what the rules match, but is not replicated.
-func (t *task) showOmissions(workTables []cdc.TableID) error {
+func (t *task) showOmissions(workTables []sourcedb.TableID) error {
 	others, err := t.conn.ViewsAndSequences(t.settings.IsCaptured)
 	if err != nil {
 		return err
@@ -191,7 +192,7 @@ func (t *task) showOmissions(workTables []cdc.TableID) error {
 	omissions := relational.OmitWorkTables(workTables)
 	for _, id := range others {
 		const reason = "it is a view or a sequence. A cutover with schema: database copies views"
-		omissions = append(omissions, cdc.Omission{Table: schema.ToCDC(id), Reason: reason})
+		omissions = append(omissions, sourcedb.Omission{Table: schema.ToCDC(id), Reason: reason})
 	}
 	t.replicas.ShowOmissions(omissions)
 	return t.showPartialGrant()
@@ -243,7 +244,7 @@ func (s *sender) replicateTruncate(query binlog.Query, id schema.TableID) {
 		return
 	}
 	s.origin.table = id
-	s.out.AddChange(&cdc.Change{Table: capture.Events, Operation: cdc.Truncate, Source: s.source.encode(s.origin)})
+	s.out.AddChange(&sourcedb.Change{Table: capture.Events, Operation: sourcedb.Truncate, Source: s.source.encode(s.origin)})
 }
 
 // isLeftToLoad reports whether the rows of a table need not be read from the log, since its replicas wait for a load.
@@ -258,7 +259,7 @@ func (s *sender) isLeftToLoad(table *mappedTable) bool {
 }
 
 // replicaName returns the name of a table as the catalog spells it.
-func (t *task) replicaName(id schema.TableID) cdc.TableID {
+func (t *task) replicaName(id schema.TableID) sourcedb.TableID {
 	if table := t.tables.Catalog.Table(id); table != nil {
 		id = table.ID
 	}

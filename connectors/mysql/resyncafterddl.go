@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
 	"github.com/penstockio/penstock/connectors/mysql/internal/conditions"
@@ -29,7 +30,7 @@ func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.T
 		return
 	}
 
-	job := cdc.Job{Table: id, SignalID: cdc.SchemaChangeSignal}
+	job := sourcedb.Job{Table: id, SignalID: sourcedb.SchemaChangeSignal}
 	if i := slices.IndexFunc(s.offset.IncrementalJobs, job.IsSame); i >= 0 {
 		job.SignalID = s.offset.IncrementalJobs[i].SignalID // it begins again, and its sender may wait for its end
 	}
@@ -39,7 +40,7 @@ func (s *sender) reloadIfRewritten(statement *schema.Statement, before *schema.T
 		isRenamed && slices.ContainsFunc(statement.Tables, s.settings.HasOverride)
 
 	switch {
-	case hasOverride && job.SignalID == cdc.SchemaChangeSignal:
+	case hasOverride && job.SignalID == sourcedb.SchemaChangeSignal:
 		s.askForSnapshot(after, "it is not sent again after its schema change, since "+
 			"snapshot.select.statement.overrides limits its rows. Check that key first")
 	case len(after.Key) == 0:

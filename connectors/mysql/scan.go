@@ -7,7 +7,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// tableScan is the [cdc.Scan] for one definition of a table.
+// tableScan is the [sourcedb.Scan] for one definition of a table.
 type tableScan struct {
 	conn       *server.Conn
 	capture    *captures.Capture
@@ -23,19 +23,19 @@ type tableScan struct {
 	filter     string // a further condition, which means the same in any time zone; may be empty
 	lockClause string
 
-	columns *cdc.ColumnOutput // takes the usual rows, unless it is nil
+	columns *sourcedb.ColumnOutput // takes the usual rows, unless it is nil
 }
 
-func (s *tableScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+func (s *tableScan) NextBound(within sourcedb.Chunk, rows int) (sourcedb.Bound, error) {
 	return s.chunker.NextBound(s.conn, server.Range{After: within.After, Last: within.Last}, rows)
 }
 
-func (s *tableScan) Read(_ context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
-	return s.selectRange(s.conn, c, func(row *cdc.Row) error { return emit(s.capture.Events, row) })
+func (s *tableScan) Read(_ context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
+	return s.selectRange(s.conn, c, func(row *sourcedb.Row) error { return emit(s.capture.Events, row) })
 }
 
 // selectRange calls each with the rows.
-func (s *tableScan) selectRange(conn *server.Conn, c cdc.Chunk, each func(*cdc.Row) error) error {
+func (s *tableScan) selectRange(conn *server.Conn, c sourcedb.Chunk, each func(*sourcedb.Row) error) error {
 	table, keys := s.capture.Values, server.Range{After: c.After, Last: c.Last}
 	needs := queryNeeds{utc: s.chunker.NeedsUTC(), invalidDates: s.chunker.NeedsInvalidDates()}
 
@@ -48,7 +48,7 @@ func (s *tableScan) selectRange(conn *server.Conn, c cdc.Chunk, each func(*cdc.R
 	})
 }
 
-// AwaitLockRequest implements [cdc.LockWatcher]. A query of the table has to wait only if such a request is queued before it.
+// AwaitLockRequest implements [sourcedb.LockWatcher]. A query of the table has to wait only if such a request is queued before it.
 func (s *tableScan) AwaitLockRequest(ctx context.Context) error {
 	const interval = 100 * time.Millisecond
 	conn, err := s.conn.Another(ctx)
@@ -101,7 +101,7 @@ func (n queryNeeds) run(conn *server.Conn, table *values.Table, read func(column
 	return conn.WithServerDates(readInServerZone)
 }
 
-// viewScan is the [cdc.Scan] that reads a table over the connections of a view.
+// viewScan is the [sourcedb.Scan] that reads a table over the connections of a view.
 type viewScan struct {
 	tableScan
 	readers   []*server.Conn
@@ -111,7 +111,7 @@ type viewScan struct {
 }
 
 // NextBound leaves an error to the chunk's reader, which can tell whether the table was altered.
-func (s *viewScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+func (s *viewScan) NextBound(within sourcedb.Chunk, rows int) (sourcedb.Bound, error) {
 	if s.ownSelect != "" {
 		return nil, nil
 	}
@@ -123,7 +123,7 @@ func (s *viewScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
 	return bound, nil
 }
 
-func (s *viewScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s *viewScan) Read(ctx context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	conn := s.readers[c.Reader]
 	defer context.AfterFunc(ctx, conn.Abort)()
 
@@ -132,7 +132,7 @@ func (s *viewScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, 
 		err = errors.Join(err, s.boundErr)
 	}
 	if err == nil {
-		err = s.selectRows(conn, c, func(row *cdc.Row) error { return emit(s.capture.Events, row) })
+		err = s.selectRows(conn, c, func(row *sourcedb.Row) error { return emit(s.capture.Events, row) })
 	}
 	if err != nil {
 		// The view is only closed when the earlier rows have been taken, and the table must not stay locked until then. The
@@ -148,7 +148,7 @@ func (s *viewScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, 
 	return conn.Exec("ROLLBACK TO SAVEPOINT no_tables")
 }
 
-func (s *viewScan) selectRows(conn *server.Conn, c cdc.Chunk, each func(*cdc.Row) error) error {
+func (s *viewScan) selectRows(conn *server.Conn, c sourcedb.Chunk, each func(*sourcedb.Row) error) error {
 	if s.ownSelect == "" {
 		return s.selectRange(conn, c, each)
 	}

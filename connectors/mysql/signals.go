@@ -4,7 +4,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/values"
 )
@@ -37,7 +37,7 @@ func (r *signalReader) read(rows values.Rows, handle func(columns ...string) err
 		return nil
 	}
 
-	return r.images.Read(rows, func(_, after *cdc.Row) error {
+	return r.images.Read(rows, func(_, after *sourcedb.Row) error {
 		texts := make([]string, len(r.schemas))
 		for i, schema := range r.schemas {
 			reader := connectapi.NewReader(after.Value(i))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/offsets"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
@@ -96,7 +97,7 @@ func (t *task) firstOffset(ctx context.Context, v *view) (o offsets.Offset, err 
 		return o, err
 	}
 
-	var tables []cdc.TableID
+	var tables []sourcedb.TableID
 	for _, definition := range v.definitions.tables {
 		id := definition.Table.ID
 		if definition.Table.IsSequence || !t.settings.IsCaptured(id) {
@@ -161,7 +162,7 @@ func (t *task) defineQueued(ctx context.Context) (cdc.Snapshot, error) {
 			return nil, err
 		}
 
-		hasJob := map[cdc.TableID]bool{}
+		hasJob := map[sourcedb.TableID]bool{}
 		for _, job := range t.replicas.Jobs() {
 			hasJob[job.Table] = true
 		}
@@ -220,11 +221,11 @@ func (s *snapshot) Plan(ctx context.Context) (cdc.Plan, error) {
 		return cdc.Plan{}, err
 	}
 
-	definitions := map[cdc.TableID]*schema.Table{}
+	definitions := map[sourcedb.TableID]*schema.Table{}
 	for _, definition := range s.view.definitions.tables {
 		definitions[schema.ToCDC(definition.Table.ID)] = definition.Table
 	}
-	isGone := func(job cdc.Job) bool { return definitions[job.Table] == nil }
+	isGone := func(job sourcedb.Job) bool { return definitions[job.Table] == nil }
 	s.offset.ConsistentJobs = slices.DeleteFunc(s.offset.ConsistentJobs, isGone)
 
 	plan, guard := cdc.Plan{Readers: len(s.view.readers)}, newViewGuard(s.view, s.offset.ConsistentJobs)
@@ -247,7 +248,7 @@ func (s *snapshot) Plan(ctx context.Context) (cdc.Plan, error) {
 	return plan, nil
 }
 
-func (s *snapshot) planTable(definition *schema.Table, job cdc.Job, guard *viewGuard) (plan cdc.TablePlan, err error) {
+func (s *snapshot) planTable(definition *schema.Table, job sourcedb.Job, guard *viewGuard) (plan cdc.TablePlan, err error) {
 	s.correctDefinition(definition)
 	scan := &viewScan{readers: s.view.readers, guard: guard, ownSelect: s.settings.OwnSelect(job)}
 	scan.conn = s.conn
@@ -280,7 +281,7 @@ func rowsPerChunk(size server.Size, definition *schema.Table) int {
 }
 
 // chunkerFor returns the chunker for a job. The job starts again if the order of its table has changed.
-func (t *task) chunkerFor(definition *schema.Table, key []string, job *cdc.Job) (*server.Chunker, error) {
+func (t *task) chunkerFor(definition *schema.Table, key []string, job *sourcedb.Job) (*server.Chunker, error) {
 	if job.SurrogateKey != "" {
 		key = []string{job.SurrogateKey}
 	}

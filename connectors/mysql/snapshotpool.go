@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/config"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 	"github.com/penstockio/penstock/internal/pipeline/polling"
@@ -158,7 +159,7 @@ func (p *snapshotPool) Borrow(ctx context.Context, status *cdc.Status) (_ pollin
 	if conn == nil || conn.IsAborted() {
 		if conn, err = p.replace(); err != nil {
 			p.free <- nil
-			return nil, &cdc.RangeError{Err: err}
+			return nil, &sourcedb.RangeError{Err: err}
 		}
 	}
 

@@ -5,6 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
@@ -28,7 +29,7 @@ func snapshotOrigin(table schema.TableID, position binlog.Position, mark string)
 }
 
 // SnapshotSource implements [cdc.Snapshots].
-func (t *task) SnapshotSource(table cdc.TableID, mark string) []byte {
+func (t *task) SnapshotSource(table sourcedb.TableID, mark string) []byte {
 	return t.source.encode(snapshotOrigin(schema.FromCDC(table), t.offset.Position, mark))
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/conditions"
@@ -136,7 +137,7 @@ func (s *sender) handleTruncate(statement *schema.Statement) error {
 		if !s.wantsRows || !s.settings.IsCaptured(id) {
 			continue
 		}
-		if slices.Contains(s.settings.SkippedOperations, string(cdc.Truncate)) {
+		if slices.Contains(s.settings.SkippedOperations, string(sourcedb.Truncate)) {
 			const text = "a table was truncated, and no event says so (skipped.operations)"
 			s.status.Count(conditions.UnloggedChanges, cdc.Warning{Subject: id.String(), Message: text})
 			s.status.ShowWrongRows(relational.CodeTableTruncated, schema.ToCDC(id), relational.Rebuild, text)
@@ -155,7 +156,7 @@ func (s *sender) handleTruncate(statement *schema.Statement) error {
 			return err
 		}
 		s.origin.table = id
-		s.out.AddChange(&cdc.Change{Table: capture.Events, Operation: cdc.Truncate, Source: s.source.encode(s.origin)})
+		s.out.AddChange(&sourcedb.Change{Table: capture.Events, Operation: sourcedb.Truncate, Source: s.source.encode(s.origin)})
 	}
 	return nil
 }

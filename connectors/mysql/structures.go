@@ -6,17 +6,17 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
-var _ cdc.StructureReader = (*task)(nil)
+var _ sourcedb.StructureReader = (*task)(nil)
 
-// ReadStructures implements [cdc.StructureReader].
-func (t *task) ReadStructures(tables []cdc.TableRef) (structures []*tablestream.Structure, _ error) {
+// ReadStructures implements [sourcedb.StructureReader].
+func (t *task) ReadStructures(tables []sourcedb.TableRef) (structures []*tablestream.Structure, _ error) {
 	err := t.conn.UnlessLocked(func() (err error) {
 		structures, err = t.readStructures(tables)
 		return err
@@ -24,12 +24,12 @@ func (t *task) ReadStructures(tables []cdc.TableRef) (structures []*tablestream.
 	return structures, err
 }
 
-func structureQueries(table cdc.TableRef) []string {
+func structureQueries(table sourcedb.TableRef) []string {
 	id := schema.FromCDC(table.ID)
 	return []string{server.DefinitionQuery(id), server.CollationsQuery(id)}
 }
 
-func (t *task) readStructures(tables []cdc.TableRef) ([]*tablestream.Structure, error) {
+func (t *task) readStructures(tables []sourcedb.TableRef) ([]*tablestream.Structure, error) {
 	var firstErr error
 	structures := make([]*tablestream.Structure, len(tables))
 	for i, table := range server.Prefetching(t.conn, tables, structureQueries) {
@@ -37,7 +37,7 @@ func (t *task) readStructures(tables []cdc.TableRef) ([]*tablestream.Structure, 
 		switch {
 		case server.Code(err) == mysql.ER_LOCK_WAIT_TIMEOUT || server.IsMissing(err) || server.IsDenied(err):
 			continue
-		case err != nil && t.Classify(err) == cdc.Transient:
+		case err != nil && t.Classify(err) == sourcedb.Transient:
 			return nil, err
 		case err != nil: // it must not hold up the other tables
 			firstErr = cmp.Or(firstErr, err)
@@ -53,7 +53,7 @@ func (t *task) readStructures(tables []cdc.TableRef) ([]*tablestream.Structure, 
 	return structures, firstErr
 }
 
-// CatalogVersion implements [cdc.StructureReader]. The binlog has the statements, so the catalog is not polled.
+// CatalogVersion implements [sourcedb.StructureReader]. The binlog has the statements, so the catalog is not polled.
 func (*task) CatalogVersion() (string, error) { return "", nil }
 
 // noteAltered tells the replicator, if there is one, of the tables that a statement names.
@@ -66,8 +66,8 @@ func (t *task) noteAltered(statement *schema.Statement) {
 	}
 }
 
-// ReadSequences implements [cdc.StructureReader].
-func (t *task) ReadSequences(tables []cdc.TableRef) (values []tablescan.Sequence, _ error) {
+// ReadSequences implements [sourcedb.StructureReader].
+func (t *task) ReadSequences(tables []sourcedb.TableRef) (values []tablescan.Sequence, _ error) {
 	for _, table := range server.Prefetching(t.conn, tables, structureQueries) {
 		s, err := t.conn.StructureOf(schema.FromCDC(table.ID))
 		if err != nil {
@@ -84,8 +84,8 @@ func (t *task) ReadSequences(tables []cdc.TableRef) (values []tablescan.Sequence
 	return values, nil
 }
 
-// ListOtherObjects implements [cdc.StructureReader].
-func (t *task) ListOtherObjects(tables []cdc.TableRef) (omissions []cdc.Omission, _ error) {
+// ListOtherObjects implements [sourcedb.StructureReader].
+func (t *task) ListOtherObjects(tables []sourcedb.TableRef) (omissions []sourcedb.Omission, _ error) {
 	var databases []string
 	for _, table := range tables {
 		if !slices.Contains(databases, table.ID.Namespace) {
@@ -95,7 +95,7 @@ func (t *task) ListOtherObjects(tables []cdc.TableRef) (omissions []cdc.Omission
 
 	objects, err := t.conn.OtherObjectsIn(databases)
 	for _, o := range objects {
-		omissions = append(omissions, cdc.Omission{Table: schema.ToCDC(o.ID), Reason: "only schema: database copies " + o.Kind})
+		omissions = append(omissions, sourcedb.Omission{Table: schema.ToCDC(o.ID), Reason: "only schema: database copies " + o.Kind})
 	}
 	return omissions, err
 }

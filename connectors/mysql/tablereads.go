@@ -10,6 +10,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -18,8 +19,8 @@ import (
 	"github.com/penstockio/penstock/connectors/mysql/internal/server"
 )
 
-// PrepareRead implements [cdc.TableReader].
-func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
+// PrepareRead implements [sourcedb.TableReader].
+func (s *stream) PrepareRead(r sourcedb.TableRead) (sourcedb.ReadFunc, error) {
 	definition := s.tables.Catalog.Table(schema.FromCDC(r.Table))
 	if definition == nil {
 		return nil, tablescan.ErrChanged
@@ -34,7 +35,7 @@ func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 	}
 
 	first := s.conn
-	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
+	return func(ctx context.Context, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 		return withAnother(ctx, first, func(conn *server.Conn) error {
 			return readTable(ctx, r, &tableScan{conn: conn, capture: capture}, emit)
 		})
@@ -52,22 +53,22 @@ func withAnother(ctx context.Context, first *server.Conn, work func(*server.Conn
 	return work(conn)
 }
 
-// PrepareKeySearch implements [cdc.KeySearcher].
-func (s *stream) PrepareKeySearch(r cdc.TableRead, n int) (func(context.Context) (cdc.Bound, error), error) {
+// PrepareKeySearch implements [sourcedb.KeySearcher].
+func (s *stream) PrepareKeySearch(r sourcedb.TableRead, n int) (func(context.Context) (sourcedb.Bound, error), error) {
 	definition := s.tables.Catalog.Table(schema.FromCDC(r.Table))
 	if definition == nil {
 		return nil, tablescan.ErrChanged
 	}
 	i := definition.Column(r.RangeColumn)
 	if i < 0 || len(definition.Key) == 0 || definition.Column(definition.Key[0]) != i {
-		return nil, cdc.ErrNoRanges
+		return nil, sourcedb.ErrNoRanges
 	}
 	if c := definition.Columns[i]; c.IsNullable || !slices.Contains(comparableTypes[table.Int64], c.Type) {
-		return nil, cdc.ErrNoRanges
+		return nil, sourcedb.ErrNoRanges
 	}
 
 	first := s.conn
-	return func(ctx context.Context) (key cdc.Bound, err error) {
+	return func(ctx context.Context) (key sourcedb.Bound, err error) {
 		err = withAnother(ctx, first, func(conn *server.Conn) error {
 			chunker, err := server.NewChunker(conn, definition, definition.Key[:1], rangeCondition(r))
 			if err == nil && n == 0 {
@@ -81,18 +82,18 @@ func (s *stream) PrepareKeySearch(r cdc.TableRead, n int) (func(context.Context)
 	}, nil
 }
 
-func rangeCondition(r cdc.TableRead) string {
+func rangeCondition(r sourcedb.TableRead) string {
 	return r.RangeCondition(tablestream.MySQL, server.QuoteName)
 }
 
 // filteredScan is a scan whose chunks end with the rows that meet its filter.
 type filteredScan struct{ *tableScan }
 
-func (s filteredScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+func (s filteredScan) NextBound(within sourcedb.Chunk, rows int) (sourcedb.Bound, error) {
 	return s.chunker.Where(s.filter).NextBound(s.conn, server.Range{After: within.After, Last: within.Last}, rows)
 }
 
-func readTable(ctx context.Context, r cdc.TableRead, scan *tableScan, emit func(*cdc.Table, *cdc.Row) error) (err error) {
+func readTable(ctx context.Context, r sourcedb.TableRead, scan *tableScan, emit func(*sourcedb.Table, *sourcedb.Row) error) (err error) {
 	conn, definition := scan.conn, scan.capture.Definition
 	if scan.chunker, err = server.NewChunker(conn, definition, definition.Key, ""); err != nil {
 		return explainRead(conn, definition, err)
@@ -108,9 +109,9 @@ func readTable(ctx context.Context, r cdc.TableRead, scan *tableScan, emit func(
 			return explainRead(conn, definition, cdc.ReadChunks(ctx, filteredScan{scan}, r.ChunkRows, emit))
 		}
 	}
-	err = scan.Read(ctx, cdc.Chunk{}, emit)
+	err = scan.Read(ctx, sourcedb.Chunk{}, emit)
 	if slices.Contains(refusalsOfLookups, server.Code(err)) {
-		return cdc.ErrLookupRefused
+		return sourcedb.ErrLookupRefused
 	}
 	return explainRead(conn, definition, err)
 }
@@ -151,7 +152,7 @@ var comparableTypes = map[table.Kind][]string{
 }
 
 // lookupCondition returns the condition for the rows that a read needs, or "" if it has to read all.
-func lookupCondition(r cdc.TableRead, c *captures.Capture, chunker *server.Chunker) string {
+func lookupCondition(r sourcedb.TableRead, c *captures.Capture, chunker *server.Chunker) string {
 	lookup, names := r.Lookup(func(name string, t *table.Type) bool {
 		kind, i := t.Kind, c.Definition.Column(name)
 		if kind.IsInteger() {
@@ -190,5 +191,5 @@ func literalOf(t *table.Type, text, collation string) string {
 	return fmt.Sprintf("CONVERT(_utf8mb4 x'%x' USING %s) COLLATE %s", text, server.QuoteName(charset), server.QuoteName(collation))
 }
 
-// Dialect implements [cdc.DialectNamer].
+// Dialect implements [sourcedb.DialectNamer].
 func (*task) Dialect() string { return tablestream.MySQL }

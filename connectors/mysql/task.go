@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
@@ -184,22 +185,22 @@ func (t *task) Disconnect() {
 }
 
 // Classify implements [cdc.Database].
-func (t *task) Classify(err error) cdc.Failure {
+func (t *task) Classify(err error) sourcedb.Failure {
 	return classify(err)
 }
 
-func classify(err error) cdc.Failure {
+func classify(err error) sourcedb.Failure {
 	switch {
 	case errors.Is(err, errSchemaChanged), errors.Is(err, errDamaged):
-		return cdc.Outdated
+		return sourcedb.Outdated
 	case server.Code(err) == mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG: // the check of the offset may find out why
-		return cdc.Unclear
+		return sourcedb.Unclear
 	case errors.Is(err, binlog.ErrChecksum): // outside the stream, such as in a search of the log
-		return cdc.Unclear
+		return sourcedb.Unclear
 	case server.IsTransient(err), errors.Is(err, errReplicaBehind):
-		return cdc.Transient
+		return sourcedb.Transient
 	}
-	return cdc.Fatal
+	return sourcedb.Fatal
 }
 
 // Recover implements [cdc.Recoverer]. It begins a new snapshot after the log was lost, if the configuration allows that.
@@ -230,14 +231,14 @@ func (t *task) Recover(ctx context.Context, err error) error {
 }
 
 // Tables implements [cdc.Catalog].
-func (t *task) Tables() ([]cdc.TableID, error) {
+func (t *task) Tables() ([]sourcedb.TableID, error) {
 	return t.tablesWhere(t.settings.IsCaptured)
 }
 
-func (t *task) tablesWhere(matches func(schema.TableID) bool) ([]cdc.TableID, error) {
+func (t *task) tablesWhere(matches func(schema.TableID) bool) ([]sourcedb.TableID, error) {
 	ids, err := t.conn.Tables(matches)
 
-	var tables []cdc.TableID
+	var tables []sourcedb.TableID
 	for _, id := range ids {
 		tables = append(tables, schema.ToCDC(id))
 	}
@@ -263,8 +264,8 @@ func (t *task) Exec(statement string) error {
 	case err == nil, errors.Is(err, mysql.ErrBadConn):
 		return err
 	case errors.Is(err, server.ErrLocked):
-		return &cdc.WaitError{Reason: err.Error(), Pause: lockedPause}
+		return &sourcedb.WaitError{Reason: err.Error(), Pause: lockedPause}
 	default:
-		return &cdc.WaitError{Reason: err.Error()}
+		return &sourcedb.WaitError{Reason: err.Error()}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
@@ -50,8 +51,8 @@ type sender struct {
 	sent       offsets.PartialTransaction // before a restart
 	wantsRows  bool
 	origin     origin
-	place      cdc.Place // for table streams
-	sourceData []byte    // reused
+	place      sourcedb.Place // for table streams
+	sourceData []byte         // reused
 }
 
 func (s *stream) handleTransaction(ctx context.Context, t *binlog.Transaction) error {
@@ -321,9 +322,9 @@ func (s *sender) sendRows(ctx context.Context, index int, rows values.Rows, tabl
 	s.sourceData = s.source.appendBeforeRow(s.sourceData[:0], &s.origin)
 	beforeRow, row := len(s.sourceData), 0
 
-	return s.readChanges(ctx, table, rows, func(before, after *cdc.Row) error {
+	return s.readChanges(ctx, table, rows, func(before, after *sourcedb.Row) error {
 		s.sourceData = s.source.appendFromRow(s.sourceData[:beforeRow], &s.origin, row)
-		change := cdc.Change{
+		change := sourcedb.Change{
 			Table:      table.capture.Events,
 			Operation:  cdc.OperationOf(before, after),
 			Before:     before,

@@ -3,7 +3,7 @@ package mysql
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
@@ -35,7 +35,7 @@ func (s *stream) observeWorkTables(statement *schema.Statement) {
 
 // dropJobsOfWorkTables removes the jobs that have followed a table to the name under which a tool retires it.
 func (t *task) dropJobsOfWorkTables() {
-	isSkipped := func(job cdc.Job) bool { return t.settings.SkipsAsWorkTable(schema.FromCDC(job.Table)) }
+	isSkipped := func(job sourcedb.Job) bool { return t.settings.SkipsAsWorkTable(schema.FromCDC(job.Table)) }
 	t.offset.ConsistentJobs = slices.DeleteFunc(t.offset.ConsistentJobs, isSkipped)
 	t.offset.IncrementalJobs = slices.DeleteFunc(t.offset.IncrementalJobs, isSkipped)
 }

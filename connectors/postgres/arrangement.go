@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
@@ -60,10 +60,10 @@ func (s *stream) asRoot(r *pgoutput.Relation) *pgoutput.Relation {
 
 // arrange gives a table its arrangement and the relation that results from it, if it needs one. d defines the replicated table,
 // and own the one that the stream has described. Either is nil if its table is gone.
-func (s *stream) arrange(table *streamedTable, d, own *server.Definition, known cdc.Version) error {
+func (s *stream) arrange(table *streamedTable, d, own *server.Definition, known sourcedb.Version) error {
 	streamed := table.described.Columns
 	isComputed := func(c server.Column) bool {
-		isKnown := slices.ContainsFunc(known.Columns, func(v cdc.ColumnVersion) bool { return v.ID == strconv.FormatInt(c.Number, 10) })
+		isKnown := slices.ContainsFunc(known.Columns, func(v sourcedb.ColumnVersion) bool { return v.ID == strconv.FormatInt(c.Number, 10) })
 		return c.Generated != ' ' && isKnown && indexOfColumn(streamed, c.Name) < 0
 	}
 	if !table.isLeaf() && (d == nil || !slices.ContainsFunc(d.Columns, isComputed)) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
@@ -33,7 +34,7 @@ type incremental struct {
 	streamed []uint32 // transactions that no query is known to have seen
 
 	scan      *tableScan        // of the first job; nil before its first chunk
-	highest   cdc.Bound         // rows after it are new, and come from the stream
+	highest   sourcedb.Bound    // rows after it are new, and come from the stream
 	fence     *fence            // of the last chunk; nil before the first
 	lastSeen  server.Visibility // of the last chunk whose fence the stream has reached
 	isScanned bool              // the change that is being sent belongs to the scan's table
@@ -56,14 +57,14 @@ func (s *stream) ReadChunk(ctx context.Context, w *cdc.Window) (cdc.Fence, error
 		n.scan = nil
 	}
 	if s.replay.isRunning {
-		return nil, &cdc.WaitError{}
+		return nil, &sourcedb.WaitError{}
 	}
 
 	switch err := n.readChunk(ctx, w); {
 	case err == nil:
 		return n.fence, nil
 	case server.Code(err) == server.CodeLockTimeout:
-		return nil, &cdc.WaitError{Reason: "a lock of another session on " + w.Job.Table.String(), Pause: lockedPause}
+		return nil, &sourcedb.WaitError{Reason: "a lock of another session on " + w.Job.Table.String(), Pause: lockedPause}
 	case errors.Is(err, server.ErrTableChanged):
 		n.scan = nil
 		return nil, n.readAgain(idleWait)
@@ -78,7 +79,7 @@ func (n *incremental) readAgain(pause time.Duration) error {
 	if err := n.refreshCoverage(); err != nil {
 		return err
 	}
-	return &cdc.WaitError{Pause: pause}
+	return &sourcedb.WaitError{Pause: pause}
 }
 
 func (f *fence) MayLack() bool {
@@ -150,7 +151,7 @@ func (n *incremental) readChunk(ctx context.Context, w *cdc.Window) error {
 	err := n.conn.InSnapshot(func(v server.Visibility) (err error) {
 		if n.streamed = slices.DeleteFunc(n.streamed, v.Has); len(n.streamed) > 0 {
 			n.counts.chunksAgain++
-			return &cdc.WaitError{
+			return &sourcedb.WaitError{
 				Reason: fmt.Sprintf("transaction %d, which is logged but not yet visible", n.streamed[0]),
 				Pause:  10 * time.Millisecond,
 			}
@@ -198,7 +199,7 @@ func (n *incremental) awaitEarlierWriters(table *server.Table) error {
 	writers, err := n.conn.WritersOf(table)
 	for _, xid := range writers {
 		if slices.Contains(n.earlierWriters, xid) {
-			return &cdc.WaitError{
+			return &sourcedb.WaitError{
 				Reason: fmt.Sprintf("the end of transaction %d, which has written to %s", xid, table.ID),
 				Pause:  idleWait,
 			}
@@ -207,7 +208,7 @@ func (n *incremental) awaitEarlierWriters(table *server.Table) error {
 	return err
 }
 
-func (n *incremental) beginScan(job *cdc.Job) (*tableScan, error) {
+func (n *incremental) beginScan(job *sourcedb.Job) (*tableScan, error) {
 	definitions, err := n.conn.Definitions(job.TableNumber)
 	if err != nil {
 		return nil, err
@@ -233,7 +234,7 @@ func (n *incremental) beginScan(job *cdc.Job) (*tableScan, error) {
 }
 
 // withKey lets a job for a table without a key go by the first column of message.key.columns.
-func withKey(job cdc.Job, d *server.Definition, s *config.Settings) cdc.Job {
+func withKey(job sourcedb.Job, d *server.Definition, s *config.Settings) sourcedb.Job {
 	if len(d.Key) > 0 || job.SurrogateKey != "" {
 		return job
 	}

@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
@@ -23,18 +24,18 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// PrepareJoin implements [cdc.Joiner].
-func (t *task) PrepareJoin() cdc.OpenJoin {
+// PrepareJoin implements [sourcedb.Joiner].
+func (t *task) PrepareJoin() sourcedb.OpenJoin {
 	return joinOver(t.settings, t.status, slices.Clone(t.offset.Publications), t.conn.Sibling)
 }
 
-// EndOfLog implements [cdc.Joiner].
-func (t *task) EndOfLog() (cdc.Place, error) {
+// EndOfLog implements [sourcedb.Joiner].
+func (t *task) EndOfLog() (sourcedb.Place, error) {
 	end, err := t.conn.LogEnd()
 	return t.placeOf(end), err
 }
 
-// AwaitStreamed implements [cdc.CommitAwaiter].
+// AwaitStreamed implements [sourcedb.CommitAwaiter].
 func (s *stream) AwaitStreamed(ctx context.Context) error {
 	const patience = 200 * time.Millisecond
 	n := &s.incremental
@@ -46,7 +47,7 @@ func (s *stream) AwaitStreamed(ctx context.Context) error {
 		switch n.streamed = slices.DeleteFunc(n.streamed, seen.Has); {
 		case len(n.streamed) == 0:
 		case time.Since(started) > patience:
-			return &cdc.WaitError{Reason: fmt.Sprintf("transaction %d is logged but not yet visible", n.streamed[0])}
+			return &sourcedb.WaitError{Reason: fmt.Sprintf("transaction %d is logged but not yet visible", n.streamed[0])}
 		case !wait.Sleep(ctx, time.Millisecond):
 			return ctx.Err()
 		}
@@ -72,7 +73,7 @@ func checkDocuments(ctx context.Context, raw map[string]string) error {
 	return s.CheckDocuments(ctx, joinOver(s, unreported(), nil, conn.Sibling))
 }
 
-// joinSession is the [cdc.JoinSession].
+// joinSession is the [sourcedb.JoinSession].
 type joinSession struct {
 	settings     *config.Settings
 	conn         *server.Conn
@@ -81,8 +82,8 @@ type joinSession struct {
 	coverage     *publications.Coverage
 }
 
-func joinOver(s *config.Settings, status *relational.Status, names []string, connect func(context.Context) (*server.Conn, error)) cdc.OpenJoin {
-	return func(ctx context.Context) (cdc.JoinSession, error) {
+func joinOver(s *config.Settings, status *relational.Status, names []string, connect func(context.Context) (*server.Conn, error)) sourcedb.OpenJoin {
+	return func(ctx context.Context) (sourcedb.JoinSession, error) {
 		conn, err := connect(ctx)
 		if err != nil {
 			return nil, err
@@ -101,14 +102,14 @@ func (j *joinSession) Close() { j.conn.Close() }
 
 func (j *joinSession) AwaitCommits() error { return nil }
 
-func (j *joinSession) Tables() (ids []cdc.TableID, _ error) {
+func (j *joinSession) Tables() (ids []sourcedb.TableID, _ error) {
 	for _, table := range j.coverage.Wanted() {
 		ids = append(ids, table.ID)
 	}
 	return ids, nil
 }
 
-func (j *joinSession) Open(v cdc.Version) (t *cdc.JoinedTable, err error) {
+func (j *joinSession) Open(v sourcedb.Version) (t *sourcedb.JoinedTable, err error) {
 	table := j.coverage.TableNamed(v.ID)
 	if table == nil || v.Number != 0 && v.Number != table.OID {
 		return nil, tablescan.ErrChanged
@@ -119,7 +120,7 @@ func (j *joinSession) Open(v cdc.Version) (t *cdc.JoinedTable, err error) {
 		if err != nil {
 			return err
 		}
-		t = &cdc.JoinedTable{Table: scan.capture.Events, Quote: server.QuoteName}
+		t = &sourcedb.JoinedTable{Table: scan.capture.Events, Quote: server.QuoteName}
 		t.Key, t.Scan = scan.definition.Names(scan.definition.ImmediateKey), scan.selecting
 		j.describeIdentity(t, table, scan.definition)
 		return j.conn.ReadRelations(table, scan.definition, t)
@@ -128,7 +129,7 @@ func (j *joinSession) Open(v cdc.Version) (t *cdc.JoinedTable, err error) {
 }
 
 // planTable returns the scan of the columns and rows that the stream has of a table.
-func (j *joinSession) planTable(table *server.Table, v cdc.Version) (scan joinScan, _ error) {
+func (j *joinSession) planTable(table *server.Table, v sourcedb.Version) (scan joinScan, _ error) {
 	definitions, err := j.conn.Definitions(table.OID)
 	d := definitions[table.OID]
 	if d == nil {
@@ -154,7 +155,7 @@ func (j *joinSession) planTable(table *server.Table, v cdc.Version) (scan joinSc
 	return scan, err
 }
 
-func (j *joinSession) describeIdentity(t *cdc.JoinedTable, table *server.Table, d *server.Definition) {
+func (j *joinSession) describeIdentity(t *sourcedb.JoinedTable, table *server.Table, d *server.Definition) {
 	var statements []string
 	for _, member := range table.WithPartitions() {
 		if member.Identity != pgoutput.IdentityFull {
@@ -171,19 +172,19 @@ func (j *joinSession) describeIdentity(t *cdc.JoinedTable, table *server.Table, 
 	}
 }
 
-// joinScan is the [cdc.Scan] of the rows that meet a condition. Each of its queries has a transaction of its own.
+// joinScan is the [sourcedb.Scan] of the rows that meet a condition. Each of its queries has a transaction of its own.
 type joinScan struct {
 	tableScan
 	definition *server.Definition
 }
 
-func (s joinScan) selecting(r cdc.TableRead) cdc.Scan {
+func (s joinScan) selecting(r sourcedb.TableRead) sourcedb.Scan {
 	s.job.Condition = lookupCondition(r, s.definition)
 	s.chunker = s.chunker.Where(s.job.Condition)
 	return s
 }
 
-func (s joinScan) NextBound(within cdc.Chunk, rows int) (bound cdc.Bound, err error) {
+func (s joinScan) NextBound(within sourcedb.Chunk, rows int) (bound sourcedb.Bound, err error) {
 	if !s.chunker.HasKey() {
 		return nil, nil
 	}
@@ -194,8 +195,8 @@ func (s joinScan) NextBound(within cdc.Chunk, rows int) (bound cdc.Bound, err er
 	return bound, err
 }
 
-// CountRows implements [cdc.RowCounter].
-func (s joinScan) CountRows(within cdc.Chunk, limit int) (count int, err error) {
+// CountRows implements [sourcedb.RowCounter].
+func (s joinScan) CountRows(within sourcedb.Chunk, limit int) (count int, err error) {
 	err = s.holding(func() (err error) {
 		count, err = s.chunker.CountMatches(s.conn, server.Range{After: within.After, Last: within.Last}, limit)
 		return err
@@ -203,7 +204,7 @@ func (s joinScan) CountRows(within cdc.Chunk, limit int) (count int, err error) 
 	return count, err
 }
 
-func (s joinScan) Read(_ context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s joinScan) Read(_ context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	return s.holding(func() error { return s.selectRows(s.conn, c, emit, s.conn.Abort) })
 }
 
@@ -212,9 +213,9 @@ func (s joinScan) holding(read func() error) error {
 	case errors.Is(err, server.ErrTableChanged):
 		return tablescan.ErrChanged
 	case server.Code(err) == server.CodeLockTimeout:
-		return &cdc.WaitError{Reason: "another session has locked it"}
+		return &sourcedb.WaitError{Reason: "another session has locked it"}
 	case strings.HasPrefix(server.Code(err), "22") && s.job.Condition != "": // a data exception
-		return cdc.ErrLookupRefused
+		return sourcedb.ErrLookupRefused
 	default:
 		return err
 	}

@@ -3,7 +3,7 @@ package postgres
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
@@ -55,7 +55,7 @@ func (t *task) surveyHiddenColumns(conn *server.Conn, c *publications.Coverage) 
 		return nil
 	}
 
-	names := map[uint32]cdc.TableID{}
+	names := map[uint32]sourcedb.TableID{}
 	var oids []uint32
 	for _, table := range c.Readable() {
 		if names[table.OID] = table.ID; t.surveyedNames[table.OID] != table.ID {

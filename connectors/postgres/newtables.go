@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/conditions"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
@@ -345,7 +346,7 @@ func (t *task) wasCreatedPublished(table *server.Table, p *server.Publication, n
 // noteSkippedChange is called for a change under a name that is not captured. If the table counts as streamed, it may be renamed
 // back before a survey sees it. The next survey then finds that it was away.
 func (t *task) noteSkippedChange(oid uint32) {
-	isOfTable := func(job cdc.Job) bool { return job.TableNumber == oid && job.IsAutomatic() }
+	isOfTable := func(job sourcedb.Job) bool { return job.TableNumber == oid && job.IsAutomatic() }
 	willBeRead := slices.ContainsFunc(t.offset.ConsistentJobs, isOfTable) || slices.ContainsFunc(t.offset.IncrementalJobs, isOfTable)
 	if t.offset.Tables.Has(oid) && !willBeRead && t.settings.NewTables != "off" && t.settings.ReadsRows {
 		t.offset.Tables.AddFormer(oid)
@@ -357,13 +358,13 @@ func (t *task) readNewTables(tables []*server.Table) {
 
 	var unread []string
 	for _, table := range tables {
-		job := cdc.Job{Table: table.ID, TableNumber: table.OID, SignalID: cdc.NewTableSignal}
+		job := sourcedb.Job{Table: table.ID, TableNumber: table.OID, SignalID: sourcedb.NewTableSignal}
 		isNewer := table.OID > o.Tables.NewestFirst // all its rows are changes since the connector's start
 
 		switch {
 		case !isNewer && (!s.ReadsRows || !s.IsInFirstSnapshot(table.ID)), s.NewTables == "off":
 			unread = append(unread, table.ID.String())
-		case slices.ContainsFunc(o.ConsistentJobs, func(other cdc.Job) bool { return job.IsSame(other) && !other.HasBegun() }):
+		case slices.ContainsFunc(o.ConsistentJobs, func(other sourcedb.Job) bool { return job.IsSame(other) && !other.HasBegun() }):
 		case t.canReadIncrementally(table) && !t.conn.IsStandby: // a standby can't tell who is still writing to it
 			o.IncrementalJobs = o.IncrementalJobs.Add(job)
 		default:

@@ -5,18 +5,18 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
 // findOmittedTables returns what the rules match and can be queried like a table, but is not replicated.
-func (t *task) findOmittedTables(conn *server.Conn, c *publications.Coverage) ([]cdc.Omission, error) {
+func (t *task) findOmittedTables(conn *server.Conn, c *publications.Coverage) ([]sourcedb.Omission, error) {
 	const reason = "the WAL has no changes of views, materialized views and foreign tables. A cutover with schema: database copies them"
 	others, err := conn.ViewsAndForeignTables()
 
-	omissions, isPartition := relational.OmitWorkTables(c.WorkTables()), map[cdc.TableID]bool{}
+	omissions, isPartition := relational.OmitWorkTables(c.WorkTables()), map[sourcedb.TableID]bool{}
 	for _, table := range c.Wanted() {
 		for _, partition := range table.AllForeignPartitions() {
 			omissions, isPartition[partition.ID] = append(omissions, omitForeignPartition(table, partition)), true
@@ -24,21 +24,21 @@ func (t *task) findOmittedTables(conn *server.Conn, c *publications.Coverage) ([
 	}
 	for _, id := range others {
 		if t.settings.IsCaptured(id) && !isPartition[id] {
-			omissions = append(omissions, cdc.Omission{Table: id, Reason: reason})
+			omissions = append(omissions, sourcedb.Omission{Table: id, Reason: reason})
 		}
 	}
 	return omissions, err
 }
 
 // omitForeignPartition warns of a partition whatever the rules select, since its rows are those of a replicated table.
-func omitForeignPartition(table, partition *server.Table) cdc.Omission {
+func omitForeignPartition(table, partition *server.Table) sourcedb.Omission {
 	reason := fmt.Sprintf("the WAL has no changes of foreign tables. The targets of %s get a foreign partition's rows when it is "+
 		"attached, and in each resync. Later changes of those rows do not arrive", table.ID)
-	return cdc.Omission{Table: partition.ID, Reason: reason}
+	return sourcedb.Omission{Table: partition.ID, Reason: reason}
 }
 
 // omittedColumns returns the columns of a table that are not replicated.
-func (table *lookedTable) omittedColumns() (omissions []cdc.Omission) {
+func (table *lookedTable) omittedColumns() (omissions []sourcedb.Omission) {
 	if table.capture == nil {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (table *lookedTable) omittedColumns() (omissions []cdc.Omission) {
 		case !d.ComputesGenerated:
 			reason = "the WAL lacks generated columns. Set replica.generated.columns=compute to add them, which resyncs their tables"
 		}
-		omissions = append(omissions, cdc.Omission{Table: table.Table.ID, Column: column.Name, Reason: reason})
+		omissions = append(omissions, sourcedb.Omission{Table: table.Table.ID, Column: column.Name, Reason: reason})
 	}
 	return omissions
 }

@@ -3,14 +3,14 @@ package postgres
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/connectors/postgres/internal/versions"
 )
 
 // rewritePartitions has the rows of the partitions resynced that a look has found changed. open has the transactions that were
 // open at that look.
-func (t *task) rewritePartitions(table *lookedTable, change cdc.PartitionChange, open []uint32) {
+func (t *task) rewritePartitions(table *lookedTable, change sourcedb.PartitionChange, open []uint32) {
 	id, oid := table.Table.ID, table.Table.OID
 	change.IsOptional = !change.HasGap
 	t.replicas.RewritePartitions(id, oid, change)
@@ -38,15 +38,15 @@ func (t *task) hasDetachingPartitions() bool {
 func (s *sender) truncateLeaf(leaf *streamedTable) {
 	known, _ := s.replicas.Known(leaf.id, leaf.Relation.OID)
 	bounds := versions.NoteOf(known).BoundsOf(leaf.described.OID)
-	s.replicas.RewritePartitions(leaf.id, leaf.Relation.OID, cdc.PartitionChange{Bounds: *bounds, Reason: "a partition was truncated"})
+	s.replicas.RewritePartitions(leaf.id, leaf.Relation.OID, sourcedb.PartitionChange{Bounds: *bounds, Reason: "a partition was truncated"})
 }
 
-var _ cdc.Confiner = (*rangeScan)(nil)
+var _ sourcedb.Confiner = (*rangeScan)(nil)
 
-// QuoteName implements [cdc.Confiner].
+// QuoteName implements [sourcedb.Confiner].
 func (*rangeScan) QuoteName(name string) string { return server.QuoteName(name) }
 
-// Confine implements [cdc.Confiner].
+// Confine implements [sourcedb.Confiner].
 func (s *rangeScan) Confine(condition string) {
 	s.bounds, s.chunker = condition, s.chunker.Where(condition)
 }

@@ -6,6 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/internal/dbidentity"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
@@ -41,7 +42,7 @@ func forbidWrites(conn *server.Conn) error {
 }
 
 // DefineForPlan implements [cdc.Planner]. It looks at the catalog as it would be after the task has published its tables.
-func (t *task) DefineForPlan(context.Context) (inventory cdc.Inventory, err error) {
+func (t *task) DefineForPlan(context.Context) (inventory sourcedb.Inventory, err error) {
 	s := t.settings
 	c, err := publications.Survey(s, t.conn, t.offset.Publications)
 	if err != nil {
@@ -88,7 +89,7 @@ func (t *task) DefineForPlan(context.Context) (inventory cdc.Inventory, err erro
 }
 
 // sizesOf returns the sizes of tables with their partitions. The catalog has no pages for a table that was never analyzed.
-func (t *task) sizesOf(tables []*server.Table) map[cdc.TableID]tablescan.Size {
+func (t *task) sizesOf(tables []*server.Table) map[sourcedb.TableID]tablescan.Size {
 	var unknown []*server.Table
 	for _, table := range tables {
 		if table.Bytes == 0 {
@@ -98,7 +99,7 @@ func (t *task) sizesOf(tables []*server.Table) map[cdc.TableID]tablescan.Size {
 	areEmpty := t.conn.AreEmpty(unknown)
 	hasRows := func(leaf *server.Table) bool { return !areEmpty[leaf.OID] }
 
-	sizes := map[cdc.TableID]tablescan.Size{}
+	sizes := map[sourcedb.TableID]tablescan.Size{}
 	for _, table := range tables {
 		sizes[table.ID] = tablescan.Size{Rows: table.Rows, Bytes: table.Bytes}
 		if table.Bytes == 0 && table.FirstLeaf(hasRows) != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -52,24 +53,24 @@ func polledSystem(raw map[string]string) (*polling.System, error) {
 }
 
 // classifyPolled does not retry the errors that a slot might explain, such as that of a materialized view without data.
-func classifyPolled(err error) cdc.Failure {
-	if failure := classify(err); failure != cdc.Unclear {
+func classifyPolled(err error) sourcedb.Failure {
+	if failure := classify(err); failure != sourcedb.Unclear {
 		return failure
 	}
-	return cdc.Fatal
+	return sourcedb.Fatal
 }
 
 // polledSession is the [polling.Session].
 type polledSession struct {
 	*rangeSession
 	status   *cdc.Status
-	tables   map[cdc.TableID]*server.Table // of the last call of List
-	snapshot string                        // that each transaction imports; may be empty
+	tables   map[sourcedb.TableID]*server.Table // of the last call of List
+	snapshot string                             // that each transaction imports; may be empty
 
-	described map[cdc.TableID]*polledScan // see DescribeAhead
+	described map[sourcedb.TableID]*polledScan // see DescribeAhead
 }
 
-func (s *polledSession) Structures() cdc.StructureReader {
+func (s *polledSession) Structures() sourcedb.StructureReader {
 	return &task{settings: s.settings, conn: s.conn}
 }
 
@@ -157,7 +158,7 @@ func (s *polledSession) inTransaction(work func() error) error {
 
 func (s *polledSession) List(context.Context) (objects []polling.Object, _ error) {
 	s.factory.ForgetTypes()
-	s.tables = map[cdc.TableID]*server.Table{}
+	s.tables = map[sourcedb.TableID]*server.Table{}
 	add := func(t *server.Table, o polling.Object) {
 		o.ID, o.Number, o.IsLeftOut = t.ID, t.OID, o.IsLeftOut || !s.settings.IsCaptured(t.ID)
 		objects, s.tables[t.ID] = append(objects, o), t
@@ -233,7 +234,7 @@ func (s *polledSession) Describe(ctx context.Context, o polling.Object) (*pollin
 	}, nil
 }
 
-func (s *polledSession) Begin(_ context.Context, scans ...cdc.Scan) error {
+func (s *polledSession) Begin(_ context.Context, scans ...sourcedb.Scan) error {
 	err := s.begin()
 	for i := 0; i < len(scans) && err == nil; i++ {
 		scan := scans[i].(*polledScan)
@@ -246,9 +247,9 @@ func (s *polledSession) Begin(_ context.Context, scans ...cdc.Scan) error {
 var _ interface {
 	polling.CursorScan
 	polling.CursorProber
-	cdc.LockWatcher
-	cdc.ColumnScan
-	cdc.NativeScan
+	sourcedb.LockWatcher
+	sourcedb.ColumnScan
+	sourcedb.NativeScan
 } = (*polledScan)(nil)
 
 // polledScan is a rangeScan for the present definition of a table. It is also the [polling.CursorScan].
@@ -311,7 +312,7 @@ func (s *polledScan) translateError(err error) error {
 	return nil
 }
 
-func (s *polledScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+func (s *polledScan) NextBound(within sourcedb.Chunk, rows int) (sourcedb.Bound, error) {
 	if !s.chunker.HasKey() {
 		return nil, nil
 	}
@@ -332,10 +333,10 @@ func (s *polledScan) HighestBelow(_ context.Context, column, limit string) (stri
 	return text, s.explain(err)
 }
 
-func (s *polledScan) ReadFrom(ctx context.Context, column, lowest string, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s *polledScan) ReadFrom(ctx context.Context, column, lowest string, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	narrowed := s.rangeScan
 	narrowed.chunker = s.chunker.AtLeast(column, lowest)
-	return narrowed.Read(ctx, cdc.Chunk{}, emit)
+	return narrowed.Read(ctx, sourcedb.Chunk{}, emit)
 }
 
 func (s *polledScan) IsIndexed(_ context.Context, column string) (bool, error) {

@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/internal/pipeline/polling"
 )
@@ -48,7 +49,7 @@ func (s *polledSession) describeAll(objects []polling.Object) error {
 		return err
 	}
 
-	s.described = map[cdc.TableID]*polledScan{}
+	s.described = map[sourcedb.TableID]*polledScan{}
 	for _, scan := range scans {
 		if d := definitions[scan.table.OID]; d != nil {
 			scan.definition, scan.chunker = d, server.NewChunkerOfFiles(scan.table, d, d.Key, files[scan.table.OID])
@@ -62,7 +63,7 @@ func (s *polledSession) describeAll(objects []polling.Object) error {
 }
 
 // FetchTables is like [groupSession.ReadGroup] in the snapshot of a copy, in which the scans were also described.
-func (s *polledSession) FetchTables(_ context.Context, scans []cdc.Scan) ([]cdc.Scan, error) {
+func (s *polledSession) FetchTables(_ context.Context, scans []sourcedb.Scan) ([]sourcedb.Scan, error) {
 	var group []*groupedScan
 	for i, scan := range scans {
 		if p, isOpen := scan.(*polledScan); isOpen && p.mayJoinGroup() && !p.needsOriginals {
@@ -90,7 +91,7 @@ func (s *polledSession) FetchTables(_ context.Context, scans []cdc.Scan) ([]cdc.
 		return s.conn.ReadTables(wanted, cdc.ChunkBytes)
 	})
 
-	fetched := make([]cdc.Scan, len(scans))
+	fetched := make([]sourcedb.Scan, len(scans))
 	for _, g := range group {
 		if g.IsRead {
 			fetched[g.index] = g

@@ -8,16 +8,17 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
 // These limit the size on disk of a table in a group, and of all its tables.
 const maxGroupedBytes, maxGroupBytes = 512 << 10, cdc.ChunkBytes / 2
 
-// groupSession is the [cdc.GroupReader].
+// groupSession is the [sourcedb.GroupReader].
 type groupSession struct{ *rangeSession }
 
-// groupedScan is the [cdc.Scan] of a table whose rows are in memory.
+// groupedScan is the [sourcedb.Scan] of a table whose rows are in memory.
 type groupedScan struct {
 	server.WholeTable
 	scan    *rangeScan
@@ -33,10 +34,10 @@ type groupSnapshot struct {
 	isExact   bool     // see beginInQuietMoment
 }
 
-// ReadGroup implements [cdc.GroupReader].
+// ReadGroup implements [sourcedb.GroupReader].
 func (s groupSession) ReadGroup(
-	ctx context.Context, described []cdc.RangeTable, isExact []bool,
-) (_ []cdc.Scan, none cdc.Place, _ error) {
+	ctx context.Context, described []sourcedb.RangeTable, isExact []bool,
+) (_ []sourcedb.Scan, none sourcedb.Place, _ error) {
 	var group []*groupedScan
 	for i, t := range described {
 		if scan, err := s.newScan(t); err == nil && scan.mayJoinGroup() {
@@ -61,7 +62,7 @@ func (s groupSession) ReadGroup(
 		return nil, none, err
 	}
 
-	scans, needsFlush := make([]cdc.Scan, len(described)), false
+	scans, needsFlush := make([]sourcedb.Scan, len(described)), false
 	for _, g := range group {
 		if g.IsRead {
 			scans[g.index], needsFlush = g, needsFlush || g.isExact
@@ -145,15 +146,15 @@ func (s groupSession) fetch(group []*groupedScan) error {
 	return s.conn.ReadTables(wanted, cdc.ChunkBytes)
 }
 
-func (*groupedScan) NextBound(cdc.Chunk, int) (cdc.Bound, error) { return nil, nil }
+func (*groupedScan) NextBound(sourcedb.Chunk, int) (sourcedb.Bound, error) { return nil, nil }
 
-func (g *groupedScan) Read(_ context.Context, _ cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (g *groupedScan) Read(_ context.Context, _ sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	places := make([]int, len(g.Columns))
 	for i := range places {
 		places[i] = i
 	}
 
-	var row cdc.Row
+	var row sourcedb.Row
 	for _, cells := range g.Rows {
 		table, err := g.scan.capture.ReadRow(&row, cells, places, g.Formats != nil)
 		if err == nil {

@@ -2,51 +2,52 @@ package postgres
 
 import (
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
 // These are found by type assertions.
 var (
-	_ cdc.HeapScan = (*rangeScan)(nil)
-	_ cdc.Narrower = (*rangeScan)(nil)
+	_ sourcedb.HeapScan = (*rangeScan)(nil)
+	_ sourcedb.Narrower = (*rangeScan)(nil)
 )
 
 // measuredHeap is what a scan has found out about the pages of its table.
 type measuredHeap struct {
-	cdc.Heap
+	sourcedb.Heap
 	stored server.Heap
 
 	isSampled        bool
 	needsLargeRanges bool // its keys are scattered, or an index finds the rows of its filter
 }
 
-// Dialect implements [cdc.Narrower].
+// Dialect implements [sourcedb.Narrower].
 func (*rangeScan) Dialect() string { return tablestream.PostgreSQL }
 
-// Narrow implements [cdc.Narrower].
+// Narrow implements [sourcedb.Narrower].
 func (s *rangeScan) Narrow(condition string) error {
 	s.prefilter, s.chunker = condition, s.chunker.Where(condition)
 	return nil
 }
 
-// Measure implements [cdc.HeapScan]. A user who has set the size of chunks gets those, and so does a scope.
-func (s *rangeScan) Measure() (cdc.Heap, error) {
+// Measure implements [sourcedb.HeapScan]. A user who has set the size of chunks gets those, and so does a scope.
+func (s *rangeScan) Measure() (sourcedb.Heap, error) {
 	if s.session.settings.SnapshotChunkRows != 0 || s.bounds != "" {
-		return cdc.Heap{}, nil
+		return sourcedb.Heap{}, nil
 	}
 	if s.heap == nil {
 		heap, err := s.measure()
 		if err != nil {
-			return cdc.Heap{}, s.explainProbe(err)
+			return sourcedb.Heap{}, s.explainProbe(err)
 		}
 		s.heap = heap
 	}
 	return s.heap.Heap, nil
 }
 
-// Measure implements [cdc.HeapScan].
-func (s *polledScan) Measure() (cdc.Heap, error) {
+// Measure implements [sourcedb.HeapScan].
+func (s *polledScan) Measure() (sourcedb.Heap, error) {
 	heap, err := s.rangeScan.Measure()
 	heap.IsFrozen = s.polled.snapshot != ""
 	return heap, err
@@ -54,7 +55,7 @@ func (s *polledScan) Measure() (cdc.Heap, error) {
 
 func (s *rangeScan) measure() (*measuredHeap, error) {
 	stored, err := s.conn.MeasureHeap(s.table)
-	heap := &measuredHeap{Heap: cdc.Heap{Rows: s.table.Rows, Bytes: stored.Bytes}, stored: stored}
+	heap := &measuredHeap{Heap: sourcedb.Heap{Rows: s.table.Rows, Bytes: stored.Bytes}, stored: stored}
 	if canScanPages := s.conn.Version >= 14; canScanPages && stored.Bytes > 0 {
 		heap.Pages = max(stored.LargestPages, 1)
 	}
@@ -75,13 +76,13 @@ func (s *rangeScan) measure() (*measuredHeap, error) {
 	if few := cdc.ChunkBytes / rowBytes; rows <= few {
 		rows, err = s.chunker.CountUpTo(s.conn, few+1)
 	}
-	heap.Heap = cdc.Heap{Rows: rows, Bytes: max(rowBytes*rows, 1)}
+	heap.Heap = sourcedb.Heap{Rows: rows, Bytes: max(rowBytes*rows, 1)}
 	heap.isSampled, heap.needsLargeRanges = true, true
 	return heap, err
 }
 
-// SampleKeys implements [cdc.HeapScan]. Keys count as scattered if a read in their order would touch each page more than twice.
-func (s *rangeScan) SampleKeys(after []string) (none cdc.KeySample, _ error) {
+// SampleKeys implements [sourcedb.HeapScan]. Keys count as scattered if a read in their order would touch each page more than twice.
+func (s *rangeScan) SampleKeys(after []string) (none sourcedb.KeySample, _ error) {
 	heap := s.heap
 	if heap.isSampled && !heap.needsLargeRanges {
 		return none, nil
@@ -98,16 +99,16 @@ func (s *rangeScan) SampleKeys(after []string) (none cdc.KeySample, _ error) {
 	}
 
 	rows := int64(float64(len(keys)) / share)
-	return cdc.KeySample{Keys: keys, Rows: rows, Bytes: heap.Bytes / max(heap.Rows, 1) * rows}, nil
+	return sourcedb.KeySample{Keys: keys, Rows: rows, Bytes: heap.Bytes / max(heap.Rows, 1) * rows}, nil
 }
 
 // readChunk runs the query of a chunk. Targets only prefer sorted rows, so after a sort for which the server had no room, this
 // chunk and the later ones are read as they lie.
-func (s *rangeScan) readChunk(c cdc.Chunk, query func(cdc.Chunk) error) error {
+func (s *rangeScan) readChunk(c sourcedb.Chunk, query func(sourcedb.Chunk) error) error {
 	if err := s.prepareFor(c); err != nil {
 		return err
 	}
-	if c.Kind != cdc.SortedKeyRange {
+	if c.Kind != sourcedb.SortedKeyRange {
 		return s.explain(query(c))
 	}
 
@@ -116,17 +117,17 @@ func (s *rangeScan) readChunk(c cdc.Chunk, query func(cdc.Chunk) error) error {
 			return s.explain(err)
 		}
 	}
-	s.lacksRoomToSort, c.Kind = true, cdc.UnorderedKeyRange
+	s.lacksRoomToSort, c.Kind = true, sourcedb.UnorderedKeyRange
 	return s.explain(query(c))
 }
 
 // prepareFor is called in the transaction of a chunk, before its query.
-func (s *rangeScan) prepareFor(c cdc.Chunk) error {
+func (s *rangeScan) prepareFor(c sourcedb.Chunk) error {
 	hasCondition := c.After != nil || c.Last != nil || s.prefilter != ""
-	if c.Kind == cdc.SortedKeyRange || c.Kind == cdc.UnorderedKeyRange && hasCondition {
+	if c.Kind == sourcedb.SortedKeyRange || c.Kind == sourcedb.UnorderedKeyRange && hasCondition {
 		return s.conn.PreferPageOrder()
 	}
-	if c.Kind == cdc.KeyRange && s.heap != nil && s.heap.stored.HasTempFileLimit {
+	if c.Kind == sourcedb.KeyRange && s.heap != nil && s.heap.stored.HasTempFileLimit {
 		return s.conn.AvoidSorts()
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
@@ -44,8 +45,8 @@ func (t *task) earlierWritersOf(oid uint32) []uint32 {
 	return slices.Concat(t.earlierWriters, t.openWhenPublished[oid])
 }
 
-// DescribeRanges implements [cdc.RangeStream].
-func (s *stream) DescribeRanges(_ cdc.TableID, oid uint32) (json.RawMessage, error) {
+// DescribeRanges implements [sourcedb.RangeStream].
+func (s *stream) DescribeRanges(_ sourcedb.TableID, oid uint32) (json.RawMessage, error) {
 	table := s.coverage.Table(oid)
 	if table == nil {
 		return nil, nil
@@ -92,8 +93,8 @@ type walTail struct {
 	end, flushed pgoutput.LSN // the commits before end are all before flushed
 }
 
-// HasPassed implements [cdc.RangeStream].
-func (s *stream) HasPassed(p cdc.Place) bool {
+// HasPassed implements [sourcedb.RangeStream].
+func (s *stream) HasPassed(p sourcedb.Place) bool {
 	tail, position := &s.tail, pgoutput.LSN(p.Offset)
 	if position <= tail.end {
 		position = min(position, tail.flushed)
@@ -136,7 +137,7 @@ func (s *stream) awaitedEnd() (pgoutput.LSN, error) {
 	return s.conn.ReachableEnd(s.offset.Position)
 }
 
-// NoteRangeError implements [cdc.RangeStream]. A reader has found an array that has to be sent as JSON.
+// NoteRangeError implements [sourcedb.RangeStream]. A reader has found an array that has to be sent as JSON.
 func (s *stream) NoteRangeError(detail []byte) bool {
 	var bad captures.ValueError
 	if json.Unmarshal(detail, &bad) != nil {
@@ -144,7 +145,7 @@ func (s *stream) NoteRangeError(detail []byte) bool {
 	}
 
 	if s.sendAsJSON(&bad) { // or else another reader has reported the same column
-		s.replicas.Doubt(cdc.TableID{}, bad.Table)
+		s.replicas.Doubt(sourcedb.TableID{}, bad.Table)
 	}
 	return true
 }

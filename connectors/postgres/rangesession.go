@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
@@ -30,7 +31,7 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 		return nil, err
 	}
 
-	openRanges := func(ctx context.Context, status *cdc.Status) (cdc.RangeSession, error) {
+	openRanges := func(ctx context.Context, status *cdc.Status) (sourcedb.RangeSession, error) {
 		opened, err := openRangeSession(ctx, s, status)
 		if err != nil {
 			return nil, err
@@ -41,7 +42,7 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 	return objects.NewSession(s.Target, session), nil
 }
 
-// rangeSession is the [cdc.RangeSession]. The WAL does not show an ALTER TABLE, so each range checks under its lock that the
+// rangeSession is the [sourcedb.RangeSession]. The WAL does not show an ALTER TABLE, so each range checks under its lock that the
 // columns have the numbers and the names that the stream knows.
 type rangeSession struct {
 	settings *config.Settings
@@ -58,7 +59,7 @@ type placedSnapshot struct {
 	position pgoutput.LSN
 }
 
-func openRangeSession(ctx context.Context, s *config.Settings, status *cdc.Status) (cdc.RangeSession, error) {
+func openRangeSession(ctx context.Context, s *config.Settings, status *cdc.Status) (sourcedb.RangeSession, error) {
 	conn, err := s.Target.Connect(ctx)
 	if err != nil {
 		return nil, err
@@ -74,18 +75,18 @@ func openRangeSession(ctx context.Context, s *config.Settings, status *cdc.Statu
 
 func (s *rangeSession) Close() { s.conn.Close() }
 
-func (s *rangeSession) Classify(err error) cdc.Failure { return classify(err) }
+func (s *rangeSession) Classify(err error) sourcedb.Failure { return classify(err) }
 
 func (s *rangeSession) End() error { return s.conn.Exec("ROLLBACK") }
 
 // newScan returns the scan of a table, which has yet to be planned.
-func (s *rangeSession) newScan(t cdc.RangeTable) (*rangeScan, error) {
+func (s *rangeSession) newScan(t sourcedb.RangeTable) (*rangeScan, error) {
 	var d rangeDetails
 	if err := json.Unmarshal(t.Details, &d); err != nil { // there are none if the table is gone
 		return nil, tablescan.ErrChanged
 	}
 	if d.Server != s.conn.StartedAt() {
-		return nil, cdc.ErrOtherLog
+		return nil, sourcedb.ErrOtherLog
 	}
 
 	table := &server.Table{
@@ -102,7 +103,7 @@ func (s *rangeSession) newScan(t cdc.RangeTable) (*rangeScan, error) {
 	return &rangeScan{tableScan: tableScan{conn: s.conn, table: table}, session: s, described: t, details: d}, nil
 }
 
-func (s *rangeSession) Open(ctx context.Context, t cdc.RangeTable) (none cdc.RangeScan, _ error) {
+func (s *rangeSession) Open(ctx context.Context, t sourcedb.RangeTable) (none sourcedb.RangeScan, _ error) {
 	scan, err := s.newScan(t)
 	if err != nil {
 		return none, err
@@ -119,8 +120,8 @@ func (s *rangeSession) Open(ctx context.Context, t cdc.RangeTable) (none cdc.Ran
 }
 
 // asRangeScan describes a scan that is planned. outer is the scan itself, or one that embeds it.
-func (s *rangeScan) asRangeScan(outer cdc.Scan) cdc.RangeScan {
-	return cdc.RangeScan{
+func (s *rangeScan) asRangeScan(outer sourcedb.Scan) sourcedb.RangeScan {
+	return sourcedb.RangeScan{
 		Scan:          outer,
 		Order:         s.order(),
 		Rows:          s.chunkRows,
@@ -128,7 +129,7 @@ func (s *rangeScan) asRangeScan(outer cdc.Scan) cdc.RangeScan {
 	}
 }
 
-func (s *rangeSession) Begin(_ context.Context, opened cdc.RangeScan) (cdc.Place, error) {
+func (s *rangeSession) Begin(_ context.Context, opened sourcedb.RangeScan) (sourcedb.Place, error) {
 	scan := opened.Scan.(*rangeScan)
 	seen, err := s.conn.Begin()
 	if err == nil {
@@ -138,13 +139,13 @@ func (s *rangeSession) Begin(_ context.Context, opened cdc.RangeScan) (cdc.Place
 		seen, err = s.beginAgain(scan)
 	}
 	if err != nil {
-		return cdc.Place{}, scan.explain(err)
+		return sourcedb.Place{}, scan.explain(err)
 	}
 
 	if s.conn.IsStandby || !seen.Equal(s.last.seen) {
 		position, _, err := s.conn.UnflushedEnd()
 		if err != nil {
-			return cdc.Place{}, err
+			return sourcedb.Place{}, err
 		}
 		s.last = placedSnapshot{seen, position}
 	}
@@ -163,7 +164,7 @@ func (s *rangeSession) beginAgain(scan *rangeScan) (seen server.Visibility, err 
 }
 
 // BeginExact needs a temporary slot unless the server is quiet for a moment.
-func (s *rangeSession) BeginExact(ctx context.Context, opened []cdc.RangeScan) (cdc.Place, error) {
+func (s *rangeSession) BeginExact(ctx context.Context, opened []sourcedb.RangeScan) (sourcedb.Place, error) {
 	var scans []*rangeScan
 	var tables []*server.Table
 	for _, o := range opened {
@@ -173,12 +174,12 @@ func (s *rangeSession) BeginExact(ctx context.Context, opened []cdc.RangeScan) (
 
 	position, err := s.beginExact(ctx, tables)
 	if err != nil {
-		return cdc.Place{}, err
+		return sourcedb.Place{}, err
 	}
 
 	for _, scan := range scans {
 		if err := scan.holdAsItIs(); err != nil {
-			return cdc.Place{}, scan.explain(err)
+			return sourcedb.Place{}, scan.explain(err)
 		}
 	}
 	return scans[0].placeOf(position), nil
@@ -252,7 +253,7 @@ func (s *rangeSession) awaitFlush(ctx context.Context, p placedSnapshot, flushTi
 // beginAtSlot begins a transaction with the snapshot of a temporary slot, and returns the slot's position.
 func (s *rangeSession) beginAtSlot(ctx context.Context) (pgoutput.LSN, error) {
 	const patience = 10 * time.Second // for each open transaction
-	waitError := func() error { return &cdc.WaitError{Reason: describeSlotBlockers(s.conn)} }
+	waitError := func() error { return &sourcedb.WaitError{Reason: describeSlotBlockers(s.conn)} }
 	if _, seconds, err := s.conn.OldestTransactions(); err != nil {
 		return 0, err
 	} else if seconds > int64(patience.Seconds()) {
@@ -272,18 +273,18 @@ func (s *rangeSession) beginAtSlot(ctx context.Context) (pgoutput.LSN, error) {
 	case server.Code(err) == server.CodeLockTimeout:
 		return 0, waitError()
 	case server.Code(err) == server.CodeLimitExceeded: // other readers may have the free slots
-		return 0, &cdc.WaitError{Reason: "a table without a key needs a temporary slot: " + err.Error()}
+		return 0, &sourcedb.WaitError{Reason: "a table without a key needs a temporary slot: " + err.Error()}
 	case err != nil:
 		return 0, err
 	}
 	return position, s.conn.BeginInSnapshot(snapshot, server.LockTimeout)
 }
 
-// rangeScan is the [cdc.Scan] of a rangeSession.
+// rangeScan is the [sourcedb.Scan] of a rangeSession.
 type rangeScan struct {
 	tableScan
 	session   *rangeSession
-	described cdc.RangeTable
+	described sourcedb.RangeTable
 	details   rangeDetails
 
 	prefilter string        // see Narrow
@@ -296,8 +297,8 @@ type rangeScan struct {
 	translate func(error) error // may explain an error first; nil unless the table is polled
 }
 
-func (s *rangeScan) placeOf(position pgoutput.LSN) cdc.Place {
-	return cdc.Place{Log: s.described.Place.Log, Offset: uint64(position)}
+func (s *rangeScan) placeOf(position pgoutput.LSN) sourcedb.Place {
+	return sourcedb.Place{Log: s.described.Place.Log, Offset: uint64(position)}
 }
 
 // awaitTransactions returns when the transactions that the task has named no longer concern the table.
@@ -309,7 +310,7 @@ func (s *rangeScan) awaitTransactions(ctx context.Context) error {
 		case reason == "" || err != nil:
 			return err
 		case time.Now().After(deadline):
-			return &cdc.WaitError{Reason: reason}
+			return &sourcedb.WaitError{Reason: reason}
 		case !wait.Sleep(ctx, 10*time.Millisecond):
 			return ctx.Err()
 		}
@@ -419,12 +420,12 @@ func (s *rangeScan) holdAsItIs() error {
 		return err
 	}
 	if s.order() != order {
-		return cdc.ErrOtherOrder
+		return sourcedb.ErrOtherOrder
 	}
 	return s.hold()
 }
 
-func (s *rangeScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+func (s *rangeScan) NextBound(within sourcedb.Chunk, rows int) (sourcedb.Bound, error) {
 	if !s.chunker.HasKey() {
 		return nil, nil
 	}
@@ -446,12 +447,12 @@ func (s *rangeScan) explainProbe(err error) error {
 	return s.explain(err)
 }
 
-func (s *rangeScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s *rangeScan) Read(ctx context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	defer context.AfterFunc(ctx, s.conn.Disconnect)()
-	return s.readChunk(c, func(c cdc.Chunk) error { return s.selectRows(s.conn, c, emit, s.conn.Abort) })
+	return s.readChunk(c, func(c sourcedb.Chunk) error { return s.selectRows(s.conn, c, emit, s.conn.Abort) })
 }
 
-// AwaitLockRequest implements [cdc.LockWatcher].
+// AwaitLockRequest implements [sourcedb.LockWatcher].
 func (s *rangeScan) AwaitLockRequest(ctx context.Context) error {
 	return awaitLockRequest(ctx, s.conn, s.table)
 }
@@ -469,16 +470,16 @@ func (s *rangeScan) explain(err error) error {
 		return tablescan.ErrChanged
 	case isBadValue && bad.NeedsJSON():
 		detail, _ := json.Marshal(bad) // numbers always can be
-		return &cdc.RangeError{Err: err, Detail: detail}
+		return &sourcedb.RangeError{Err: err, Detail: detail}
 	case server.Code(err) == server.CodeNoPrivilege:
-		return &cdc.RangeError{Err: err, Statement: failure(s.session.settings, cdc.Job{Table: s.table.ID}, err).Statement}
+		return &sourcedb.RangeError{Err: err, Statement: failure(s.session.settings, sourcedb.Job{Table: s.table.ID}, err).Statement}
 	case server.Code(err) == server.CodeLimitExceeded:
 		return fmt.Errorf("%w. Raise temp_file_limit or work_mem for the user with ALTER ROLE", err)
 	case server.Code(err) == server.CodeLockTimeout:
 		if err := s.session.End(); err != nil {
 			return err
 		}
-		return &cdc.WaitError{Reason: fmt.Sprintf("a lock that %s has on table %s", s.conn.LockHolders(s.table), s.table.ID)}
+		return &sourcedb.WaitError{Reason: fmt.Sprintf("a lock that %s has on table %s", s.conn.LockHolders(s.table), s.table.ID)}
 	}
 	return err
 }

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
-// PrepareSnapshot implements [cdc.SnapshotSharer].
-func (s *stream) PrepareSnapshot(oids []uint32) cdc.ShareFunc {
+// PrepareSnapshot implements [sourcedb.SnapshotSharer].
+func (s *stream) PrepareSnapshot(oids []uint32) sourcedb.ShareFunc {
 	conn, log := s.conn, s.Place().Log
 	var tables []*server.Table
 	for _, oid := range oids {
@@ -20,7 +20,7 @@ func (s *stream) PrepareSnapshot(oids []uint32) cdc.ShareFunc {
 		}
 	}
 
-	return func(ctx context.Context) (name string, place cdc.Place, err error) {
+	return func(ctx context.Context) (name string, place sourcedb.Place, err error) {
 		holder := &rangeSession{}
 		if holder.conn, err = conn.Sibling(ctx); err != nil {
 			return "", place, err
@@ -31,15 +31,15 @@ func (s *stream) PrepareSnapshot(oids []uint32) cdc.ShareFunc {
 		if err == nil {
 			name, err = holder.conn.ShareSnapshot()
 		}
-		return name, cdc.Place{Log: log, Offset: uint64(position)}, err
+		return name, sourcedb.Place{Log: log, Offset: uint64(position)}, err
 	}
 }
 
-// BeginIn implements [cdc.SnapshotImporter].
-func (s *rangeSession) BeginIn(_ context.Context, snapshot string, opened cdc.RangeScan) error {
+// BeginIn implements [sourcedb.SnapshotImporter].
+func (s *rangeSession) BeginIn(_ context.Context, snapshot string, opened sourcedb.RangeScan) error {
 	err := s.conn.BeginInSnapshot(snapshot, server.LockTimeout)
 	if err != nil && !s.conn.IsBroken() {
-		return fmt.Errorf("%w: %w", cdc.ErrSnapshotLost, err)
+		return fmt.Errorf("%w: %w", sourcedb.ErrSnapshotLost, err)
 	} else if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (s *rangeSession) BeginIn(_ context.Context, snapshot string, opened cdc.Ra
 		err, scan.plannedIn = scan.holdAsItIs(), snapshot
 	}
 	if errors.Is(err, server.ErrTableChanged) {
-		return fmt.Errorf("%w: %w", cdc.ErrSnapshotLost, err)
+		return fmt.Errorf("%w: %w", sourcedb.ErrSnapshotLost, err)
 	}
 	return scan.explain(err)
 }

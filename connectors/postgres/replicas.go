@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
@@ -27,7 +27,7 @@ type look struct {
 	present map[uint32]bool
 	changed []*lookedTable // since the last look that was applied
 
-	omittedTables []cdc.Omission
+	omittedTables []sourcedb.Omission
 	open          []uint32 // the transactions that were open, if tables have changed and are loaded in ranges
 
 	position  pgoutput.LSN // after all transactions that it has seen
@@ -43,19 +43,19 @@ type lookedTable struct {
 	capture     *captures.Capture // nil if there is no way to read it
 }
 
-// Place implements [cdc.Placer].
-func (t *task) Place() cdc.Place {
+// Place implements [sourcedb.Placer].
+func (t *task) Place() sourcedb.Place {
 	return t.placeOf(t.offset.Position)
 }
 
-func (t *task) placeOf(position pgoutput.LSN) cdc.Place {
+func (t *task) placeOf(position pgoutput.LSN) sourcedb.Place {
 	if t.offset.System == "" {
-		return cdc.Place{Offset: uint64(position)}
+		return sourcedb.Place{Offset: uint64(position)}
 	}
 	if t.logName.system != t.offset.System || t.logName.timeline != t.offset.Timeline {
 		t.logName = logName{t.offset.System, t.offset.Timeline, fmt.Sprint(t.offset.System, " ", t.offset.Timeline)}
 	}
-	return cdc.Place{Log: t.logName.text, Offset: uint64(position)}
+	return sourcedb.Place{Log: t.logName.text, Offset: uint64(position)}
 }
 
 // logName keeps the name of the WAL, which each transaction needs.
@@ -141,7 +141,7 @@ func (t *task) lookAtSurvey(conn *server.Conn, c *publications.Coverage, isDue f
 type lookedMark struct {
 	fingerprint    uint64
 	problem        publications.Problem
-	omittedColumns []cdc.Omission
+	omittedColumns []sourcedb.Omission
 }
 
 // lookAgain makes the next look read a table, even if the catalog stays the same.
@@ -242,7 +242,7 @@ func (t *task) captureLooked(conn *server.Conn, table *lookedTable) (err error) 
 
 // captureReplica returns the capture of a shape. Masks are left to the replicator.
 func (t *task) captureReplica(conn *server.Conn, sh shapes.Shape) (*captures.Capture, error) {
-	known, _ := t.replicas.Known(cdc.TableID{}, sh.Relation.OID)
+	known, _ := t.replicas.Known(sourcedb.TableID{}, sh.Relation.OID)
 	sh = withJSONArrays(sh, known)
 	c, err := t.factory.NewCapture(conn, sh, t.settings.RulesFor(shapes.IDOf(sh.Relation), sh.Names(), relational.Lineage{}))
 	if err == nil {
@@ -252,7 +252,7 @@ func (t *task) captureReplica(conn *server.Conn, sh shapes.Shape) (*captures.Cap
 }
 
 // withJSONArrays returns a shape that names the arrays which a version sends as JSON.
-func withJSONArrays(sh shapes.Shape, known cdc.Version) shapes.Shape {
+func withJSONArrays(sh shapes.Shape, known sourcedb.Version) shapes.Shape {
 	numbers := versions.NoteOf(known).JSONArrays
 	for i, column := range sh.Details() {
 		if column != nil && slices.Contains(numbers, column.Number) {
@@ -263,7 +263,7 @@ func withJSONArrays(sh shapes.Shape, known cdc.Version) shapes.Shape {
 }
 
 // addFills gives the new columns of a version the values that older rows have in them, as far as the catalog says.
-func addFills(v, known cdc.Version, catalog *versions.Catalog, c *captures.Capture) {
+func addFills(v, known sourcedb.Version, catalog *versions.Catalog, c *captures.Capture) {
 	for i, column := range v.Columns {
 		if column.IsBackfilled {
 			v.Columns[i].Fill = c.Columns[i].Fill(catalog.MissingValue(column.ID, known))
@@ -273,12 +273,12 @@ func addFills(v, known cdc.Version, catalog *versions.Catalog, c *captures.Captu
 
 // applyLook tells the replicator what a look has found.
 func (t *task) applyLook(l *look) {
-	t.replicas.DropUnless(func(_ cdc.TableID, oid uint32) bool { return l.present[oid] || slices.Contains(l.overtaken, oid) })
+	t.replicas.DropUnless(func(_ sourcedb.TableID, oid uint32) bool { return l.present[oid] || slices.Contains(l.overtaken, oid) })
 	maps.DeleteFunc(t.looked, func(oid uint32, _ lookedMark) bool { return !l.present[oid] })
 	maps.DeleteFunc(t.openWhenPublished, func(oid uint32, _ []uint32) bool { return !l.present[oid] })
 	maps.DeleteFunc(t.truncations, func(oid uint32, _ versions.Truncation) bool { return !l.present[oid] })
 
-	partitions := map[*lookedTable]*cdc.PartitionChange{}
+	partitions := map[*lookedTable]*sourcedb.PartitionChange{}
 	for _, table := range l.changed {
 		id, oid := table.Table.ID, table.Table.OID
 		if slices.Contains(l.overtaken, oid) {
@@ -287,7 +287,7 @@ func (t *task) applyLook(l *look) {
 		t.looked[oid] = lookedMark{table.fingerprint, table.problem, table.omittedColumns()}
 
 		known, _ := t.replicas.Known(id, oid)
-		v := cdc.Version{ID: id, Number: oid, Note: known.Note, Problem: fmt.Sprintf("table %s has no column to send", id)}
+		v := sourcedb.Version{ID: id, Number: oid, Note: known.Note, Problem: fmt.Sprintf("table %s has no column to send", id)}
 		if table.capture != nil {
 			table.Truncation = t.truncations[oid]
 			v = table.Next(table.relation, known)
@@ -377,7 +377,7 @@ func (s *stream) finishLook(now time.Time) error {
 	return nil
 }
 
-// FindEnd implements [cdc.EndFinder].
+// FindEnd implements [sourcedb.EndFinder].
 func (s *stream) FindEnd() (func() (bool, error), error) {
 	s.look = nil // it may be older than the barrier
 	before := s.appliedLooks
@@ -397,7 +397,7 @@ func (s *stream) notePartition(r *pgoutput.Relation) {
 	}
 	s.tables[root].partition = r.OID
 
-	known, _ := s.replicas.Known(cdc.TableID{}, root)
+	known, _ := s.replicas.Known(sourcedb.TableID{}, root)
 	note := versions.NoteOf(known)
 	if _, isListed := note.Partitions[r.OID]; isListed || note.File != 0 || root == r.OID || !s.replicas.Wants(known.ID, root) {
 		return
@@ -409,14 +409,14 @@ func (s *stream) notePartition(r *pgoutput.Relation) {
 	note.Partitions[r.OID] = ""
 	known.Note = note.String()
 	s.defineFromStream(known)
-	if s.replicas.Wants(cdc.TableID{}, r.OID) { // it was a table of its own before
-		s.replicas.Doubt(cdc.TableID{}, r.OID)
+	if s.replicas.Wants(sourcedb.TableID{}, r.OID) { // it was a table of its own before
+		s.replicas.Doubt(sourcedb.TableID{}, r.OID)
 	}
 }
 
 // defineFromStream gives a table the version that the stream has shown. A look must confirm that even if the catalog is as
 // it was, since the change may have been undone.
-func (s *stream) defineFromStream(v cdc.Version) {
+func (s *stream) defineFromStream(v sourcedb.Version) {
 	if isChanged := s.replicas.Define(v); !isChanged {
 		return
 	}
@@ -460,7 +460,7 @@ func (s *stream) prepareReplica(ctx context.Context, table *streamedTable) (isSe
 		v.Note = catalog.NoteWrite(v, table.partition, s.sender.tx.XID, isVisible)
 	}
 	isUnchanged := v.ID == known.ID && slices.Equal(v.Key, known.Key) &&
-		slices.EqualFunc(v.Columns, known.Columns, func(a, b cdc.ColumnVersion) bool { return a.ID == b.ID && a.Name == b.Name })
+		slices.EqualFunc(v.Columns, known.Columns, func(a, b sourcedb.ColumnVersion) bool { return a.ID == b.ID && a.Name == b.Name })
 	if !isSettled || !isVisible && !isUnchanged {
 		s.replicas.Doubt(table.id, oid)
 		return false, nil
@@ -478,9 +478,9 @@ func (s *stream) prepareReplica(ctx context.Context, table *streamedTable) (isSe
 }
 
 // addLaterNames sets a version's LaterIDs and LaterNames, if the catalog has other names than the stream has reached.
-func (s *stream) addLaterNames(v *cdc.Version, catalog *versions.Catalog) {
+func (s *stream) addLaterNames(v *sourcedb.Version, catalog *versions.Catalog) {
 	if present := s.coverage.Table(v.Number); present != nil && present.ID != v.ID {
-		v.LaterIDs = []cdc.TableID{present.ID}
+		v.LaterIDs = []sourcedb.TableID{present.ID}
 	}
 	v.LaterNames = catalog.LaterNames(v.Columns)
 }
@@ -506,7 +506,7 @@ func (s *stream) skipReplicaRow(table *streamedTable, err error) error {
 
 // sendAsJSON reports whether a value is an array of several dimensions. Its column is then sent as JSON after the next load.
 func (t *task) sendAsJSON(bad *captures.ValueError) bool {
-	known, isKnown := t.replicas.Known(cdc.TableID{}, bad.Table)
+	known, isKnown := t.replicas.Known(sourcedb.TableID{}, bad.Table)
 	note := versions.NoteOf(known)
 	if !isKnown || !bad.NeedsJSON() || slices.Contains(note.JSONArrays, bad.Column) {
 		return false

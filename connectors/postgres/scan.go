@@ -6,39 +6,39 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// tableScan is the [cdc.Scan] for one definition of a table, within the transaction that a session is in.
+// tableScan is the [sourcedb.Scan] for one definition of a table, within the transaction that a session is in.
 type tableScan struct {
 	conn      *server.Conn
-	job       cdc.Job
+	job       sourcedb.Job
 	table     *server.Table
 	capture   *captures.Capture
 	chunker   *server.Chunker
 	chunkRows int
 	ownSelect string // the user's statement, whose result is one chunk
 
-	needsOriginals bool // see cdc.TableRead
+	needsOriginals bool // see sourcedb.TableRead
 
 	// intercept, unless it is nil, gets the cells of each row first. A row that it takes is not encoded.
 	intercept func(cells [][]byte) (isTaken bool, err error)
 }
 
-func (s *tableScan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+func (s *tableScan) NextBound(within sourcedb.Chunk, rows int) (sourcedb.Bound, error) {
 	return s.chunker.NextBound(s.conn, server.Range{After: within.After, Last: within.Last}, rows)
 }
 
-func (s *tableScan) Read(_ context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s *tableScan) Read(_ context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	return s.selectRows(s.conn, c, emit, func() {})
 }
 
 // selectRows reads a chunk of a table that is held, so its columns have the types of the capture. If it can't use a row, it calls
 // abort before the rest of the result is skipped.
-func (s *tableScan) selectRows(conn *server.Conn, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error, abort func()) error {
+func (s *tableScan) selectRows(conn *server.Conn, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error, abort func()) error {
 	query, names := s.ownSelect, s.capture.Names()
 
 	var places []int
@@ -64,7 +64,7 @@ func (s *tableScan) selectRows(conn *server.Conn, c cdc.Chunk, emit func(*cdc.Ta
 		formats = nil
 	}
 
-	var row cdc.Row
+	var row sourcedb.Row
 	readRow := func(cells [][]byte) error {
 		if s.intercept != nil {
 			if isTaken, err := s.intercept(cells); isTaken || err != nil {
@@ -91,7 +91,7 @@ func (s *tableScan) selectRows(conn *server.Conn, c cdc.Chunk, emit func(*cdc.Ta
 	})
 }
 
-// viewScan is the [cdc.Scan] that reads a table over the sessions of a view.
+// viewScan is the [sourcedb.Scan] that reads a table over the sessions of a view.
 type viewScan struct {
 	*tableScan
 	task    *task
@@ -100,7 +100,7 @@ type viewScan struct {
 
 // NextBound makes the chunk the rest of the table if the server can't tell its end. Its reader then finds out whether
 // something is wrong with that.
-func (s *viewScan) NextBound(within cdc.Chunk, rows int) (bound cdc.Bound, err error) {
+func (s *viewScan) NextBound(within sourcedb.Chunk, rows int) (bound sourcedb.Bound, err error) {
 	const attempts = 5
 	if s.ownSelect != "" {
 		return nil, nil
@@ -124,7 +124,7 @@ func (s *viewScan) NextBound(within cdc.Chunk, rows int) (bound cdc.Bound, err e
 	return nil, nil
 }
 
-func (s *viewScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s *viewScan) Read(ctx context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	conn := s.readers[c.Reader]
 	defer context.AfterFunc(ctx, conn.Abort)()
 
@@ -141,7 +141,7 @@ func (s *viewScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, 
 	return conn.ReleaseLocks()
 }
 
-// AwaitLockRequest implements [cdc.LockWatcher].
+// AwaitLockRequest implements [sourcedb.LockWatcher].
 func (s *viewScan) AwaitLockRequest(ctx context.Context) error {
 	if s.task.settings.LockingMode == "shared" { // the user wants the lock to be kept
 		<-ctx.Done()

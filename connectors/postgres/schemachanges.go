@@ -5,6 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/conditions"
 	"github.com/penstockio/penstock/connectors/postgres/internal/offsets"
@@ -47,17 +48,17 @@ func (t *task) noteContents(conn *server.Conn) error {
 func (t *task) resend(table *server.Table) {
 	const cause = "DDL may have given the older rows of a table other values or columns, and it is not sent again, since "
 	s, o := t.settings, &t.offset
-	job := cdc.Job{Table: table.ID, TableNumber: table.OID, SignalID: cdc.SchemaChangeSignal}
+	job := sourcedb.Job{Table: table.ID, TableNumber: table.OID, SignalID: sourcedb.SchemaChangeSignal}
 	if i := slices.IndexFunc(o.IncrementalJobs, job.IsSame); i >= 0 {
 		job.SignalID = o.IncrementalJobs[i].SignalID // it begins again, and its sender may wait for its end
 	}
-	isAboutToBeRead := slices.ContainsFunc(o.ConsistentJobs, func(other cdc.Job) bool { return job.IsSame(other) && !other.HasBegun() })
+	isAboutToBeRead := slices.ContainsFunc(o.ConsistentJobs, func(other sourcedb.Job) bool { return job.IsSame(other) && !other.HasBegun() })
 
 	switch {
 	case s.IsOutbox(table.ID), isAboutToBeRead:
 	case !table.HasKey: // a snapshot would add its rows to the old ones
 		t.status.ShowWrongRows(relational.CodeTableRewritten, table.ID, relational.Rebuild, cause+"it has no key")
-	case job.SignalID != cdc.SchemaChangeSignal:
+	case job.SignalID != sourcedb.SchemaChangeSignal:
 		t.queueAgain(job)
 	case s.SelectFor(table.ID) != "":
 		t.status.ShowLoss(relational.CodeTableRewritten, subjectOf(table), relational.Resync, table.ID.String()+": "+cause+
@@ -72,7 +73,7 @@ func (t *task) resend(table *server.Table) {
 	}
 }
 
-func (t *task) queueAgain(job cdc.Job) {
+func (t *task) queueAgain(job sourcedb.Job) {
 	t.log.Info("a table is sent again, since a schema change has altered its rows", "table", job.Table.String())
 	t.offset.IncrementalJobs = t.offset.IncrementalJobs.Add(job)
 	t.driver.RestartIncremental()
@@ -83,7 +84,7 @@ func subjectOf(table *server.Table) connectapi.Subject {
 }
 
 // JobDone implements [cdc.JobObserver].
-func (t *task) JobDone(job cdc.Job) {
+func (t *task) JobDone(job sourcedb.Job) {
 	t.status.ResolveReplaced(job, conditions.OperationsMissed, conditions.ReplicaIdentityLost, conditions.SnapshotRepeated,
 		conditions.TableWasUnpublished)
 }

@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/conditions"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
@@ -123,7 +124,7 @@ func (t *task) planFirstSnapshot() {
 	s, o := t.settings, &t.offset
 	t.isSnapshotDue = false
 
-	var tables []cdc.TableID
+	var tables []sourcedb.TableID
 	for _, table := range t.coverage.Readable() {
 		if s.ReadsRows && !t.isAboutToBePublished(table) {
 			tables = append(tables, table.ID)
@@ -131,8 +132,8 @@ func (t *task) planFirstSnapshot() {
 	}
 	jobs, _ := t.driver.FirstJobs(tables) // see EstimateRows
 
-	newTables := slices.DeleteFunc(o.ConsistentJobs, func(job cdc.Job) bool {
-		return job.SignalID != cdc.NewTableSignal || slices.ContainsFunc(jobs, job.IsSame)
+	newTables := slices.DeleteFunc(o.ConsistentJobs, func(job sourcedb.Job) bool {
+		return job.SignalID != sourcedb.NewTableSignal || slices.ContainsFunc(jobs, job.IsSame)
 	})
 	o.ConsistentJobs = nil
 	for _, job := range jobs {
@@ -205,7 +206,7 @@ func (t *task) noteTablesOf(v *view) error {
 }
 
 // failure returns the error of a job, with the statement that grants a missing privilege.
-func failure(s *config.Settings, job cdc.Job, err error) *cdc.JobError {
+func failure(s *config.Settings, job sourcedb.Job, err error) *cdc.JobError {
 	failed, user := &cdc.JobError{Job: job, Err: err}, server.QuoteName(s.Target.User)
 
 	switch {
@@ -293,7 +294,7 @@ func (t *task) planTables(conn *server.Conn) ([]*tableScan, error) {
 
 // planTable plans a job with the columns and rows that the stream has of its table. The definition must come from the
 // transaction that conn is in.
-func (t *task) planTable(conn *server.Conn, job cdc.Job, d *server.Definition) (_ *tableScan, err error) {
+func (t *task) planTable(conn *server.Conn, job sourcedb.Job, d *server.Definition) (_ *tableScan, err error) {
 	table := t.coverage.Table(job.TableNumber)
 	publication := t.coverage.PublicationOf(table, t.offset.Publications)
 	d = cmp.Or(d, &server.Definition{}) // the table has no columns
@@ -338,7 +339,7 @@ func chunkRows(s *config.Settings, table *server.Table, d *server.Definition) in
 }
 
 // chunkKey returns the columns that a job divides its table by.
-func chunkKey(d *server.Definition, job cdc.Job) ([]int, error) {
+func chunkKey(d *server.Definition, job sourcedb.Job) ([]int, error) {
 	if job.SurrogateKey == "" {
 		return d.Key, nil
 	}

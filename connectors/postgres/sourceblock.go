@@ -6,6 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
@@ -16,7 +17,7 @@ const connectorName = "postgresql"
 
 // origin is where an event comes from. Zero values are sent as null where the schema allows it.
 type origin struct {
-	table      cdc.TableID
+	table      sourcedb.TableID
 	micros     int64  // when its transaction has committed
 	snapshot   string // such as first, true or incremental; empty in the stream
 	lastCommit pgoutput.LSN
@@ -52,7 +53,7 @@ func newSourceFormat(s *config.Settings) *sourceFormat {
 }
 
 // SnapshotSource implements [cdc.Snapshots].
-func (t *task) SnapshotSource(table cdc.TableID, mark string) []byte {
+func (t *task) SnapshotSource(table sourcedb.TableID, mark string) []byte {
 	o := &t.offset
 	return t.source.append(nil, &origin{
 		table:      table,

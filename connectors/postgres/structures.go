@@ -3,22 +3,22 @@ package postgres
 import (
 	"fmt"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
-var _ cdc.StructureReader = (*task)(nil)
+var _ sourcedb.StructureReader = (*task)(nil)
 
-func oidsOf(tables []cdc.TableRef) (oids []uint32) {
+func oidsOf(tables []sourcedb.TableRef) (oids []uint32) {
 	for _, table := range tables {
 		oids = append(oids, table.Number)
 	}
 	return oids
 }
 
-// ReadStructures implements [cdc.StructureReader].
-func (t *task) ReadStructures(tables []cdc.TableRef) ([]*tablestream.Structure, error) {
+// ReadStructures implements [sourcedb.StructureReader].
+func (t *task) ReadStructures(tables []sourcedb.TableRef) ([]*tablestream.Structure, error) {
 	byOID, err := t.conn.Structures(oidsOf(tables))
 	structures := make([]*tablestream.Structure, len(tables))
 	for i, table := range tables {
@@ -27,13 +27,13 @@ func (t *task) ReadStructures(tables []cdc.TableRef) ([]*tablestream.Structure, 
 	return structures, err
 }
 
-// CatalogVersion implements [cdc.StructureReader]. The WAL has no DDL, so the catalog is polled.
+// CatalogVersion implements [sourcedb.StructureReader]. The WAL has no DDL, so the catalog is polled.
 func (t *task) CatalogVersion() (string, error) {
 	return t.conn.CatalogVersion()
 }
 
-// ReadSequences implements [cdc.StructureReader].
-func (t *task) ReadSequences(tables []cdc.TableRef) ([]tablescan.Sequence, error) {
+// ReadSequences implements [sourcedb.StructureReader].
+func (t *task) ReadSequences(tables []sourcedb.TableRef) ([]tablescan.Sequence, error) {
 	structures, err := t.ReadStructures(tables)
 	if err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func (t *task) ReadSequences(tables []cdc.TableRef) ([]tablescan.Sequence, error
 	return values, err
 }
 
-// ListOtherObjects implements [cdc.StructureReader].
-func (t *task) ListOtherObjects(tables []cdc.TableRef) ([]cdc.Omission, error) {
+// ListOtherObjects implements [sourcedb.StructureReader].
+func (t *task) ListOtherObjects(tables []sourcedb.TableRef) ([]sourcedb.Omission, error) {
 	return t.conn.OtherObjects(oidsOf(tables))
 }

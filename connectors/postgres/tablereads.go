@@ -11,6 +11,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -28,24 +29,24 @@ func (t *task) OpenScanner(ctx context.Context) (connectapi.Scanner, error) {
 	return t.driver.OpenScanner(ctx)
 }
 
-// Dialect implements [cdc.DialectNamer].
+// Dialect implements [sourcedb.DialectNamer].
 func (*task) Dialect() string { return tablestream.PostgreSQL }
 
 // tableRead reads a table beside the stream.
 type tableRead struct {
 	*tableScan
-	request   cdc.TableRead
+	request   sourcedb.TableRead
 	invisible []uint32 // transactions that were streamed, and that queries may have yet to see
 	earlier   []uint32 // see [task.earlierWritersOf]
 
 	settings    *config.Settings
 	factory     *captures.Factory
 	publication *server.Publication // or nil
-	version     cdc.Version
+	version     sourcedb.Version
 }
 
-// PrepareRead implements [cdc.TableReader]. It sends no query, since the stream and all other reads would wait for that.
-func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
+// PrepareRead implements [sourcedb.TableReader]. It sends no query, since the stream and all other reads would wait for that.
+func (s *stream) PrepareRead(r sourcedb.TableRead) (sourcedb.ReadFunc, error) {
 	table := s.coverage.Table(r.Number)
 	if table == nil {
 		return nil, tablescan.ErrChanged
@@ -67,7 +68,7 @@ func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 	}
 
 	first := s.conn
-	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
+	return func(ctx context.Context, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 		err := first.WithSibling(ctx, func(conn *server.Conn) error {
 			read.conn = conn
 			if err := read.awaitVisibility(ctx); err != nil {
@@ -86,7 +87,7 @@ func (s *stream) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 		case errors.Is(err, server.ErrTableChanged):
 			return tablescan.ErrChanged
 		case isDataException && read.job.Condition != "":
-			return cdc.ErrLookupRefused
+			return sourcedb.ErrLookupRefused
 		}
 		return err
 	}, nil
@@ -113,24 +114,24 @@ func (r tableRead) plan() error {
 	if err != nil {
 		return err
 	}
-	r.job = cdc.Job{Table: request.Table, TableNumber: request.Number, Condition: lookupCondition(request, d)}
+	r.job = sourcedb.Job{Table: request.Table, TableNumber: request.Number, Condition: lookupCondition(request, d)}
 	r.chunker, err = r.conn.NewChunker(r.table, d, d.Key, filter, r.job.Condition, rangeCondition(request))
 	return err
 }
 
-func rangeCondition(r cdc.TableRead) string {
+func rangeCondition(r sourcedb.TableRead) string {
 	return r.RangeCondition(tablestream.PostgreSQL, server.QuoteName)
 }
 
-// PrepareKeySearch implements [cdc.KeySearcher].
-func (s *stream) PrepareKeySearch(r cdc.TableRead, n int) (func(context.Context) (cdc.Bound, error), error) {
+// PrepareKeySearch implements [sourcedb.KeySearcher].
+func (s *stream) PrepareKeySearch(r sourcedb.TableRead, n int) (func(context.Context) (sourcedb.Bound, error), error) {
 	t := s.coverage.Table(r.Number)
 	if t == nil {
 		return nil, tablescan.ErrChanged
 	}
 
 	first := s.conn
-	return func(ctx context.Context) (key cdc.Bound, err error) {
+	return func(ctx context.Context) (key sourcedb.Bound, err error) {
 		err = first.WithSibling(ctx, func(conn *server.Conn) error {
 			return conn.InSnapshot(func(server.Visibility) (err error) {
 				key, err = searchKey(conn, t, r, n)
@@ -145,14 +146,14 @@ func (s *stream) PrepareKeySearch(r cdc.TableRead, n int) (func(context.Context)
 }
 
 // searchKey does the work of PrepareKeySearch within a transaction.
-func searchKey(conn *server.Conn, t *server.Table, r cdc.TableRead, n int) (cdc.Bound, error) {
+func searchKey(conn *server.Conn, t *server.Table, r sourcedb.TableRead, n int) (sourcedb.Bound, error) {
 	definitions, err := conn.Definitions(t.OID)
 	d := definitions[t.OID]
 	switch {
 	case d == nil:
 		return nil, cmp.Or(err, error(tablescan.ErrChanged))
 	case len(d.Key) == 0 || d.Columns[d.Key[0]].Name != r.RangeColumn || !d.Columns[d.Key[0]].CanBoundRanges():
-		return nil, cdc.ErrNoRanges
+		return nil, sourcedb.ErrNoRanges
 	}
 
 	chunker, err := conn.NewChunker(t, d, d.Key[:1], rangeCondition(r))
@@ -218,7 +219,7 @@ func (r tableRead) awaitEarlierWriters(ctx context.Context) error {
 }
 
 // NextBound makes a lookup one chunk, and also a narrow range.
-func (r tableRead) NextBound(within cdc.Chunk, rows int) (bound cdc.Bound, err error) {
+func (r tableRead) NextBound(within sourcedb.Chunk, rows int) (bound sourcedb.Bound, err error) {
 	if r.job.Condition != "" || r.request.IsOneChunk(r.chunker.KeyNames()) {
 		return nil, nil
 	}
@@ -235,7 +236,7 @@ func (r tableRead) NextBound(within cdc.Chunk, rows int) (bound cdc.Bound, err e
 }
 
 // Read reads each chunk in a transaction of its own, so that it holds up neither VACUUM nor ALTER TABLE for long.
-func (r tableRead) Read(_ context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (r tableRead) Read(_ context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	return r.holding(func() error { return r.selectRows(r.conn, c, emit, r.conn.Abort) })
 }
 
@@ -254,7 +255,7 @@ func (r tableRead) holding(read func() error) error {
 }
 
 // lookupCondition returns the condition for the rows that a read needs, or "" if it has to read all.
-func lookupCondition(r cdc.TableRead, d *server.Definition) string {
+func lookupCondition(r sourcedb.TableRead, d *server.Definition) string {
 	find := func(name string) *server.Column {
 		if i := slices.IndexFunc(d.Columns, func(c server.Column) bool { return c.Name == name }); i >= 0 {
 			return &d.Columns[i]

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
 	"github.com/penstockio/penstock/connectors/postgres/internal/conditions"
@@ -26,7 +26,7 @@ type streamedTable struct {
 	arrangement *arrangement       // nil if the rows need none
 	partition   uint32             // of a pipeline's table: the one for whose change it was described, or 0
 
-	id                   cdc.TableID
+	id                   sourcedb.TableID
 	isCaptured, isSignal bool
 	hasSkipped           bool // a change, since the table is not captured
 

@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
@@ -51,7 +52,7 @@ type task struct {
 
 	firstConn atomic.Pointer[server.Conn] // that open has made, until Connect takes it
 
-	surveyedNames map[uint32]cdc.TableID // see surveyHiddenColumns
+	surveyedNames map[uint32]sourcedb.TableID // see surveyHiddenColumns
 
 	// earlierWriters were open when the stream began, or when a table was published. See awaitEarlierWriters.
 	earlierWriters []uint32
@@ -225,21 +226,21 @@ func (t *task) Disconnect() {
 }
 
 // Classify implements [cdc.Database].
-func (t *task) Classify(err error) cdc.Failure {
+func (t *task) Classify(err error) sourcedb.Failure {
 	return classify(err)
 }
 
-func classify(err error) cdc.Failure {
+func classify(err error) sourcedb.Failure {
 	bad, isBadValue := errors.AsType[*captures.ValueError](err)
 	switch {
 	case errors.Is(err, server.ErrTableChanged), isBadValue && bad.NeedsJSON():
-		return cdc.Outdated
+		return sourcedb.Outdated
 	case server.Code(err) == server.CodeWrongState, server.Code(err) == server.CodeUndefinedObject:
-		return cdc.Unclear // the check of the slot may find out why
+		return sourcedb.Unclear // the check of the slot may find out why
 	case server.IsTransient(err), errors.Is(err, server.ErrNotYet):
-		return cdc.Transient
+		return sourcedb.Transient
 	}
-	return cdc.Fatal
+	return sourcedb.Fatal
 }
 
 // Recover implements [cdc.Recoverer]. It begins a new snapshot after the log was lost, if the configuration allows that.
@@ -273,7 +274,7 @@ func (t *task) Recover(ctx context.Context, err error) error {
 }
 
 // Tables implements [cdc.Catalog].
-func (t *task) Tables() (ids []cdc.TableID, err error) {
+func (t *task) Tables() (ids []sourcedb.TableID, err error) {
 	if err := t.refreshCoverage(); err != nil {
 		return nil, err
 	}
@@ -284,15 +285,15 @@ func (t *task) Tables() (ids []cdc.TableID, err error) {
 }
 
 // EstimateRows implements [cdc.Catalog]. It goes by the last survey, so it never fails.
-func (t *task) EstimateRows(id cdc.TableID) (int64, error) {
+func (t *task) EstimateRows(id sourcedb.TableID) (int64, error) {
 	if table := t.coverage.TableNamed(id); table != nil {
 		return table.Rows, nil
 	}
 	return 0, nil
 }
 
-// EstimateSize implements [cdc.SizeEstimator].
-func (t *task) EstimateSize(id cdc.TableID) (tablescan.Size, error) {
+// EstimateSize implements [sourcedb.SizeEstimator].
+func (t *task) EstimateSize(id sourcedb.TableID) (tablescan.Size, error) {
 	if table := t.coverage.TableNamed(id); table != nil {
 		return tablescan.Size{Rows: table.Rows, Bytes: table.Bytes}, nil
 	}
@@ -315,9 +316,9 @@ func (t *task) Exec(statement string) error {
 	case err == nil, t.conn.IsBroken():
 		return err
 	case server.Code(err) == server.CodeLockTimeout:
-		return &cdc.WaitError{Reason: err.Error(), Pause: lockedPause}
+		return &sourcedb.WaitError{Reason: err.Error(), Pause: lockedPause}
 	default:
-		return &cdc.WaitError{Reason: err.Error()}
+		return &sourcedb.WaitError{Reason: err.Error()}
 	}
 }
 

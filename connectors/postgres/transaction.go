@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
 	"github.com/penstockio/penstock/connectors/postgres/internal/conditions"
@@ -36,7 +37,7 @@ type sender struct {
 	capture    *captures.Capture // for the change that is being sent: that of its table, or a widened one
 
 	// These keep their memory from one change to the next.
-	before, after cdc.Row
+	before, after sourcedb.Row
 	encodedSource []byte
 }
 
@@ -198,7 +199,7 @@ func textsOf(row pgoutput.Tuple) []string {
 	return texts
 }
 
-func (s *sender) addChange(table *streamedTable, change *cdc.Change) {
+func (s *sender) addChange(table *streamedTable, change *sourcedb.Change) {
 	if len(s.offset.ConsistentJobs) > 0 && s.replicas == nil && s.isLeftToSnapshot(table) {
 		return
 	}
@@ -220,7 +221,7 @@ func (s *sender) isLeftToSnapshot(table *streamedTable) bool {
 	if table.capture.Events.HasKey() || s.settings.SelectFor(table.id) != "" {
 		return false
 	}
-	return slices.ContainsFunc(s.offset.ConsistentJobs, func(job cdc.Job) bool {
+	return slices.ContainsFunc(s.offset.ConsistentJobs, func(job sourcedb.Job) bool {
 		wasSentBefore := job.SignalID == "" && s.settings.SnapshotMode == "always"
 		return job.TableNumber == table.Relation.OID && !job.HasBegun() && job.IsAutomatic() && !wasSentBefore
 	})
@@ -230,7 +231,7 @@ func (s *sender) isLeftToSnapshot(table *streamedTable) bool {
 // again. It happens for a column that turns out to be nullable or has to be widened, and once for the labels of enums.
 var errOutdated = errors.New("the capture is out of date")
 
-func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutput.Message) (change cdc.Change, err error) {
+func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutput.Message) (change sourcedb.Change, err error) {
 	if err := s.prepareCapture(ctx, table, s.tx); err != nil {
 		return change, err
 	}
@@ -250,7 +251,7 @@ func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutp
 
 	for s.capture = table.capture; ; {
 		c := s.capture
-		change = cdc.Change{Table: c.Events, IsBeforePartial: !m.IsOldFull, LacksOldKey: c.LacksOldKey && !m.IsOldFull}
+		change = sourcedb.Change{Table: c.Events, IsBeforePartial: !m.IsOldFull, LacksOldKey: c.LacksOldKey && !m.IsOldFull}
 		s.after.Reset()
 		if m.Kind != pgoutput.Delete {
 			change.After, err = &s.after, s.readTuple(table, &s.after, m.New, false)
@@ -266,18 +267,18 @@ func (s *sender) readChange(ctx context.Context, table *streamedTable, m *pgoutp
 
 	switch m.Kind {
 	case pgoutput.Insert:
-		change.Operation = cdc.Create
+		change.Operation = sourcedb.Create
 	case pgoutput.Update:
-		change.Operation = cdc.Update
+		change.Operation = sourcedb.Update
 		s.counts.unavailable += int64(len(s.after.Unavailable))
 	default:
-		change.Operation = cdc.Delete
+		change.Operation = sourcedb.Delete
 		s.warnIfKeyless(table, &change)
 	}
 	return change, err
 }
 
-func (s *sender) warnIfKeyless(table *streamedTable, deleted *cdc.Change) {
+func (s *sender) warnIfKeyless(table *streamedTable, deleted *sourcedb.Change) {
 	if !deleted.LacksOldKey || s.replicas != nil || s.status.Has(conditions.DeleteWithoutKey, connectapi.Subject{Table: table.id.String()}) {
 		return
 	}
@@ -289,7 +290,7 @@ func (s *sender) warnIfKeyless(table *streamedTable, deleted *cdc.Change) {
 }
 
 // readTuple encodes a row of the stream. A partial one has only the columns of the replica identity.
-func (s *sender) readTuple(table *streamedTable, row *cdc.Row, tuple pgoutput.Tuple, isPartial bool) (err error) {
+func (s *sender) readTuple(table *streamedTable, row *sourcedb.Row, tuple pgoutput.Tuple, isPartial bool) (err error) {
 	c := s.capture
 	row.Reset()
 	limit := captures.MaxEventBytes - len(s.after.Data) // the old row gets what the new one has left
@@ -366,11 +367,11 @@ func (s *sender) sendTruncate(ctx context.Context, m *pgoutput.Message, isRepeat
 	}
 
 	for _, table := range tables {
-		if slices.Contains(s.settings.SkippedOperations, string(cdc.Truncate)) && !isRepeated {
+		if slices.Contains(s.settings.SkippedOperations, string(sourcedb.Truncate)) && !isRepeated {
 			const text = "a table was truncated, and no event says so (skipped.operations)"
 			s.status.ShowWrongRows(relational.CodeTableTruncated, table.id, relational.Rebuild, text)
 		}
-		s.addChange(table, &cdc.Change{Table: table.capture.Events, Operation: cdc.Truncate, IsRepeated: isRepeated})
+		s.addChange(table, &sourcedb.Change{Table: table.capture.Events, Operation: sourcedb.Truncate, IsRepeated: isRepeated})
 	}
 	return nil
 }
@@ -413,7 +414,7 @@ func (s *sender) addMessage(m *pgoutput.Message, isRepeated bool, sent pgoutput.
 		return nil
 	}
 
-	s.origin.table, s.offset.Sent = cdc.TableID{}, sent
+	s.origin.table, s.offset.Sent = sourcedb.TableID{}, sent
 	s.out.AddMessage(cdc.Message{
 		Prefix:     prefix,
 		Content:    s.settings.BinaryMode.Append(nil, m.Content),

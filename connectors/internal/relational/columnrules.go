@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 const (
@@ -18,12 +19,12 @@ const (
 // names in the table's lineage, and the rule that shows least wins.
 type ColumnRules struct {
 	settings *Settings
-	id       cdc.TableID
+	id       sourcedb.TableID
 	columns  []string
 	lineage  Lineage
 
-	others []cdc.TableID // the tables whose patterns apply besides those of id
-	listed []cdc.TableID // those of them for which the include list or the exclude list counts
+	others []sourcedb.TableID // the tables whose patterns apply besides those of id
+	listed []sourcedb.TableID // those of them for which the include list or the exclude list counts
 }
 
 // HidesColumns reports whether the configuration has any pattern that leaves out, masks, hashes or truncates columns.
@@ -36,15 +37,15 @@ func (s *Settings) hasColumnIncludeList() bool {
 }
 
 // RulesFor returns the rules for a table with these columns. An empty name stands for a column that is never sent.
-func (s *Settings) RulesFor(id cdc.TableID, columns []string, lineage Lineage) *ColumnRules {
+func (s *Settings) RulesFor(id sourcedb.TableID, columns []string, lineage Lineage) *ColumnRules {
 	r := &ColumnRules{settings: s, id: id, columns: columns, lineage: lineage}
 	if !s.HidesColumns() || s.isIndependent(id.String()) {
 		return r
 	}
 
 	originals, _ := s.originalsOf(id)
-	r.others = union([]cdc.TableID{id}, slices.Concat(lineage.Tables, lineage.Relatives, originals))[1:]
-	r.listed = slices.DeleteFunc(slices.Clone(r.others), func(other cdc.TableID) bool { return !r.isListed(other) })
+	r.others = union([]sourcedb.TableID{id}, slices.Concat(lineage.Tables, lineage.Relatives, originals))[1:]
+	r.listed = slices.DeleteFunc(slices.Clone(r.others), func(other sourcedb.TableID) bool { return !r.isListed(other) })
 	return r
 }
 
@@ -57,7 +58,7 @@ func (r *ColumnRules) Limit(columns []string) *ColumnRules {
 
 // isListed reports whether the list of columns counts for a name of the table. An include list that has no column of a
 // table does not say which of them are secret.
-func (r *ColumnRules) isListed(table cdc.TableID) bool {
+func (r *ColumnRules) isListed(table sourcedb.TableID) bool {
 	passes := func(column string) bool { return r.settings.Sends(table, column) }
 	return !r.settings.hasColumnIncludeList() || slices.ContainsFunc(r.columns, passes)
 }
@@ -65,7 +66,7 @@ func (r *ColumnRules) isListed(table cdc.TableID) bool {
 // Sends reports whether a column passes the include and exclude lists.
 func (r *ColumnRules) Sends(column string) bool {
 	s := r.settings
-	tables := []cdc.TableID{r.id}
+	tables := []sourcedb.TableID{r.id}
 	if !r.isSpelledOut(column) {
 		tables = append(tables, r.listed...)
 	}
@@ -89,7 +90,7 @@ func (r *ColumnRules) isSpelledOut(column string) bool {
 
 // Mask returns the mask that shows least of a column, or nil if there is none.
 func (r *ColumnRules) Mask(column string) (strictest *cdc.Mask) {
-	for _, table := range append([]cdc.TableID{r.id}, r.others...) {
+	for _, table := range append([]sourcedb.TableID{r.id}, r.others...) {
 		for _, name := range r.lineage.NamesOf(column) {
 			if rule := r.settings.MaskOf(table, name); rule != nil && rule.ShowsLessThan(strictest) {
 				strictest = rule
@@ -125,7 +126,7 @@ func (r *ColumnRules) HidingKey(column string) string {
 // The name of a work table is not passed on. A pattern that blanks such tables is not meant for the migrated one.
 func (r *ColumnRules) Inheritance() Lineage {
 	inheritance := Lineage{Columns: r.lineage.Columns}
-	for _, table := range append([]cdc.TableID{r.id}, r.others...) {
+	for _, table := range append([]sourcedb.TableID{r.id}, r.others...) {
 		if !r.settings.IsWorkTable(table) && (r.columns == nil || r.hidesUnder(table)) {
 			inheritance.Tables = append(inheritance.Tables, table)
 		}
@@ -133,12 +134,12 @@ func (r *ColumnRules) Inheritance() Lineage {
 	return inheritance
 }
 
-func (r *ColumnRules) hidesUnder(table cdc.TableID) bool {
+func (r *ColumnRules) hidesUnder(table sourcedb.TableID) bool {
 	return slices.ContainsFunc(r.columns, func(column string) bool { return len(r.HidingNames(table, column)) > 0 })
 }
 
 // HidingNames returns those names of a column that a pattern hides under one name of its table.
-func (r *ColumnRules) HidingNames(table cdc.TableID, column string) []string {
+func (r *ColumnRules) HidingNames(table sourcedb.TableID, column string) []string {
 	s := r.settings
 	return slices.DeleteFunc(r.lineage.NamesOf(column), func(name string) bool {
 		isHidden := s.MaskOf(table, name) != nil || !s.Sends(table, name) && r.isListed(table)
@@ -152,7 +153,7 @@ func (r *ColumnRules) Names() (names []string) {
 		return nil
 	}
 
-	for _, table := range append([]cdc.TableID{r.id}, r.others...) {
+	for _, table := range append([]sourcedb.TableID{r.id}, r.others...) {
 		for _, column := range r.columns {
 			for _, name := range r.lineage.NamesOf(column) {
 				names = append(names, table.String()+"."+name)
@@ -201,7 +202,7 @@ func (r *ColumnRules) Select(primaryKey []string) cdc.Selection {
 func (r *ColumnRules) Key(primaryKey []string) []string {
 	key := r.settings.ConfiguredKey(r.id, r.columns)
 	if len(key) == 0 && slices.ContainsFunc(primaryKey, r.Hides) {
-		for _, table := range append([]cdc.TableID{r.id}, r.others...) {
+		for _, table := range append([]sourcedb.TableID{r.id}, r.others...) {
 			if key = r.formerKey(table); len(key) > 0 {
 				break
 			}
@@ -215,7 +216,7 @@ func (r *ColumnRules) Key(primaryKey []string) []string {
 }
 
 // formerKey returns the columns that message.key.columns names for one name of the table, by any of their names.
-func (r *ColumnRules) formerKey(table cdc.TableID) (key []string) {
+func (r *ColumnRules) formerKey(table sourcedb.TableID) (key []string) {
 	var names []string
 	for _, column := range r.columns {
 		names = append(names, r.lineage.NamesOf(column)...)

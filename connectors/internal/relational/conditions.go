@@ -7,6 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // These are the codes of the conditions that both sources report, besides those of the driver.
@@ -91,7 +92,7 @@ func (s *Status) ShowTaskLoss(code string, remedy connectapi.Remedy, format stri
 }
 
 // ShowWrongRows reports that consumers may have wrong rows of a table.
-func (s *Status) ShowWrongRows(code string, table cdc.TableID, remedy connectapi.Remedy, cause string) {
+func (s *Status) ShowWrongRows(code string, table sourcedb.TableID, remedy connectapi.Remedy, cause string) {
 	if s.IsReplica {
 		return
 	}
@@ -107,14 +108,14 @@ func (s *Status) ShowWrongRows(code string, table cdc.TableID, remedy connectapi
 }
 
 // ShowOrphanedRows reports that consumers keep the rows of a table that no snapshot can read, since it is gone or not captured.
-func (s *Status) ShowOrphanedRows(code string, table cdc.TableID, cause string) {
+func (s *Status) ShowOrphanedRows(code string, table sourcedb.TableID, cause string) {
 	s.ShowWrongRows(code, table, NoRemedy, cause+". Remove its rows from the targets. If it comes back, as in a restore, run "+
 		ReplaceCommand(s.Connector, table.String())+" instead")
 }
 
 // ResolveReplaced withdraws the conditions about the rows of a table when a job has replaced them all. own has the codes that
 // only one source reports.
-func (s *Status) ResolveReplaced(job cdc.Job, own ...string) {
+func (s *Status) ResolveReplaced(job sourcedb.Job, own ...string) {
 	if !job.Replaces {
 		return
 	}
@@ -158,15 +159,15 @@ func (s *Status) SetWarning(code string, remedy connectapi.Remedy, message strin
 }
 
 // ShowWorkTables names the tables of which [Settings.SkipsWorkTable] holds, since one may be an ordinary table.
-func (s *Status) ShowWorkTables(skipped []cdc.TableID) {
+func (s *Status) ShowWorkTables(skipped []sourcedb.TableID) {
 	s.SetWarning(CodeWorkTablesSkipped, NoRemedy, describeWorkTables(skipped))
 }
 
 // OmitWorkTables returns the omissions of a pipeline for the tables that are skipped as work tables.
-func OmitWorkTables(skipped []cdc.TableID) (omissions []cdc.Omission) {
+func OmitWorkTables(skipped []sourcedb.TableID) (omissions []sourcedb.Omission) {
 	const reason = "such a name belongs to the work tables of migration tools. List an ordinary table in table.independent.list"
 	for _, id := range skipped {
-		omissions = append(omissions, cdc.Omission{Table: id, Reason: reason})
+		omissions = append(omissions, sourcedb.Omission{Table: id, Reason: reason})
 	}
 	return omissions
 }

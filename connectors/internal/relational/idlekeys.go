@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/idlekeys"
 	"github.com/penstockio/penstock/internal/settingname"
 )
@@ -72,7 +72,7 @@ func (s *Settings) SendsDecimalsAsBase64(shape connectapi.RecordShape) bool {
 }
 
 // DecimalsWarning is the warning for a column of decimals if SendsDecimalsAsBase64 holds.
-func DecimalsWarning(table cdc.TableID, column string) error {
+func DecimalsWarning(table sourcedb.TableID, column string) error {
 	text := fmt.Sprintf("in JSON without schemas, decimals such as column %s of table %s become base64, and sinks store that as "+
 		"text. Set decimal.handling.mode=string, or value.converter.schemas.enable=true", column, table)
 	return &connectapi.ConfigWarning{Key: "decimal.handling.mode", Text: text}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // Lineage has the other names under which the data of a table has been known. Patterns go by names, so a rename or a
@@ -14,13 +14,13 @@ import (
 // A lineage holds names and no rules, so a change of the configuration takes effect. Its methods return changed copies.
 type Lineage struct {
 	// Tables are the former names of the table, and those of the tables that it may be a copy of.
-	Tables []cdc.TableID `json:"tables,omitempty"`
+	Tables []sourcedb.TableID `json:"tables,omitempty"`
 
 	// Columns has the former names of columns, by their present names. All are in lower case.
 	Columns map[string][]string `json:"columns,omitempty"`
 
 	// Relatives are tables that have the same rows now, such as the partitioned table of a partition.
-	Relatives []cdc.TableID `json:"-"`
+	Relatives []sourcedb.TableID `json:"-"`
 }
 
 // IsEmpty reports whether the lineage has no former names.
@@ -29,7 +29,7 @@ func (l Lineage) IsEmpty() bool {
 }
 
 // WithTables returns the lineage with more former names of the table.
-func (l Lineage) WithTables(ids ...cdc.TableID) Lineage {
+func (l Lineage) WithTables(ids ...sourcedb.TableID) Lineage {
 	l.Tables = union(l.Tables, ids)
 	return l
 }

@@ -6,13 +6,14 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 const resendsKey = "reload.after.schema.change"
 
 // ResendsAfterDDL reports whether a table is sent again when DDL has given its older rows other values. By default that is not so
 // for a table whose older rows the user has not wanted at the first start. readsRows says whether snapshot.mode wants any.
-func (s *Settings) ResendsAfterDDL(id cdc.TableID, readsRows bool) bool {
+func (s *Settings) ResendsAfterDDL(id sourcedb.TableID, readsRows bool) bool {
 	if s.HasWritten(cdc.Choice{Key: resendsKey}) {
 		return s.HasWritten(cdc.Choice{Key: resendsKey, Value: "true"})
 	}

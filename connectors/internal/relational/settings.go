@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // Settings are the driver's settings, with what is needed for work tables and for masks that follow renames.
@@ -41,7 +42,7 @@ func (s *Settings) newMatchers(key string) (matchers []cdc.Matcher) {
 
 // OwnSelect returns the user's statement with which a consistent snapshot does a job, or "" if there is none. The
 // condition of a blocking snapshot may be a whole statement, as Debezium has it.
-func (s *Settings) OwnSelect(job cdc.Job) string {
+func (s *Settings) OwnSelect(job sourcedb.Job) string {
 	switch words := strings.Fields(job.Condition); {
 	case job.Condition == "":
 		return s.SelectFor(job.Table)

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // No log says where the rows of a table have come from. So a table is compared with those that it may have copied or
@@ -25,7 +25,7 @@ const (
 // ResemblanceOf compares a new table with the one that the rules are for. It resembles that if it is in the same database
 // or schema and has all of its columns, or most of them and a name that contains its name. A few columns more make up for
 // the name if only hidden ones are missing.
-func (r *ColumnRules) ResemblanceOf(id cdc.TableID, columns []string) Resemblance {
+func (r *ColumnRules) ResemblanceOf(id sourcedb.TableID, columns []string) Resemblance {
 	const minSharedWithoutName = 4
 	if id == r.id || id.Namespace != r.id.Namespace {
 		return Unrelated

@@ -6,6 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // maxListBytes limits the lists that an offset has as text.
@@ -43,10 +44,10 @@ func (s *Settings) TableLists() TableLists {
 }
 
 // ListedBy returns a function that reports whether a table passes the lists of another configuration.
-func (s *Settings) ListedBy(lists TableLists) func(cdc.TableID) bool {
+func (s *Settings) ListedBy(lists TableLists) func(sourcedb.TableID) bool {
 	cfg := cdc.Config{RawConfig: connectapi.RawConfig{Raw: lists.Texts}, Prefix: s.Prefix}
 	other, _ := NewSettings(cfg, s.namespace) // an earlier task has checked the lists
 	namespaces := other.NewFilter(s.namespace+".include.list", s.namespace+".exclude.list")
 
-	return func(id cdc.TableID) bool { return namespaces(id.Namespace) && other.CapturesTable(id) }
+	return func(id sourcedb.TableID) bool { return namespaces(id.Namespace) && other.CapturesTable(id) }
 }

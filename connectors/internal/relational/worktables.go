@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // A work table is one that a tool for online migrations or table maintenance creates: a shadow copy, a log of changes,
@@ -64,35 +65,35 @@ func compileWorkTableNames(patterns ...string) []*regexp.Regexp {
 }
 
 // originalsOf reports whether a table is named like a work table, and returns the tables that the name may refer to.
-func (s *Settings) originalsOf(id cdc.TableID) (originals []cdc.TableID, isWorkTable bool) {
+func (s *Settings) originalsOf(id sourcedb.TableID) (originals []sourcedb.TableID, isWorkTable bool) {
 	name := id.String()
 	for _, pattern := range workTableNames[s.namespace] {
 		match := pattern.FindStringSubmatch(name)
 		isWorkTable = isWorkTable || match != nil
 		if len(match) > 1 {
-			originals = append(originals, cdc.TableID{Namespace: id.Namespace, Name: match[1]})
+			originals = append(originals, sourcedb.TableID{Namespace: id.Namespace, Name: match[1]})
 		}
 	}
 	return originals, isWorkTable
 }
 
 // IsWorkTable reports whether a table is named like a work table, and is not in table.independent.list.
-func (s *Settings) IsWorkTable(id cdc.TableID) bool {
+func (s *Settings) IsWorkTable(id sourcedb.TableID) bool {
 	_, isWorkTable := s.originalsOf(id)
 	return isWorkTable && !s.isIndependent(id.String())
 }
 
 // CapturesTable reports whether a table passes the lists of tables. A work table only does if the include list names it.
-func (s *Settings) CapturesTable(id cdc.TableID) bool {
+func (s *Settings) CapturesTable(id sourcedb.TableID) bool {
 	return s.Captures(id) && !s.isUnnamedWorkTable(id)
 }
 
 // SkipsWorkTable reports whether a table is left out only because it is named like a work table.
-func (s *Settings) SkipsWorkTable(id cdc.TableID) bool {
+func (s *Settings) SkipsWorkTable(id sourcedb.TableID) bool {
 	return s.isUnnamedWorkTable(id) && s.Captures(id)
 }
 
-func (s *Settings) isUnnamedWorkTable(id cdc.TableID) bool {
+func (s *Settings) isUnnamedWorkTable(id sourcedb.TableID) bool {
 	return s.IsWorkTable(id) && !spellsOut(s.includedTables, id.Namespace, id.Name) && !s.IsNamedByRule(id)
 }
 
@@ -104,7 +105,7 @@ func spellsOut(patterns []cdc.Matcher, qualifier, name string) bool {
 }
 
 // describeWorkTables returns the warning for tables of which SkipsWorkTable holds, or "" if there are none.
-func describeWorkTables(skipped []cdc.TableID) string {
+func describeWorkTables(skipped []sourcedb.TableID) string {
 	if len(skipped) == 0 {
 		return ""
 	}
@@ -118,7 +119,7 @@ func describeWorkTables(skipped []cdc.TableID) string {
 }
 
 // WarnOfWorkTable logs that a table is skipped.
-func (s *Status) WarnOfWorkTable(id cdc.TableID) {
+func (s *Status) WarnOfWorkTable(id sourcedb.TableID) {
 	const text = "a table is not captured, since it is named like the work table of a migration tool; see "
 	s.Warn(cdc.Warning{Subject: id.String(), Message: text + independentKey})
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 func settingsFor(t *testing.T, namespace string, raw map[string]string) *Settings {
@@ -41,7 +42,7 @@ func TestWorkTablesAreKnownByTheirNames(t *testing.T) {
 	} {
 		s := settingsFor(t, namespace, map[string]string{})
 		for name, want := range tables {
-			if got := s.IsWorkTable(cdc.TableID{Namespace: "shop", Name: name}); got != want {
+			if got := s.IsWorkTable(sourcedb.TableID{Namespace: "shop", Name: name}); got != want {
 				t.Errorf("%s in a %s: got %t, want %t", name, namespace, got, want)
 			}
 		}
@@ -55,7 +56,7 @@ func TestWildcardDoesNotNameAWorkTable(t *testing.T) {
 	} {
 		s := settingsFor(t, "database", map[string]string{"table.include.list": pattern})
 
-		if got := s.CapturesTable(cdc.TableID{Namespace: "shop", Name: "_orders_new"}); got != want {
+		if got := s.CapturesTable(sourcedb.TableID{Namespace: "shop", Name: "_orders_new"}); got != want {
 			t.Errorf("%s: got %t, want %t", pattern, got, want)
 		}
 	}

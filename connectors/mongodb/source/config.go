@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tlsconfig"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
@@ -161,7 +162,7 @@ func (s *settings) capturesDatabase(name string) bool {
 	return name != "admin" && name != "config" && name != "local" && (s.database == "" || name == s.database) && s.databases(name)
 }
 
-func (s *settings) captures(id cdc.TableID) bool {
+func (s *settings) captures(id sourcedb.TableID) bool {
 	isInScope := s.capturesDatabase(id.Namespace) && (s.collection == "" || id.Name == s.collection)
 	return isInScope && !workCollection.MatchString(id.Name) && s.collections(id.String()) && s.driver.Captures(id)
 }

@@ -13,6 +13,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo/readconcern"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
 
@@ -75,7 +76,7 @@ func (d deployment) identify(ctx context.Context) (id identity, err error) {
 	if setID, isKnown := response.Lookup("config", "settings", "replicaSetId").ObjectIDOK(); isKnown {
 		id.setID = setID.Hex()
 	}
-	if classify(err) == cdc.Transient {
+	if classify(err) == sourcedb.Transient {
 		return id, err
 	}
 	return id, nil // it takes a privilege, and mongos lacks the command
@@ -89,14 +90,14 @@ const (
 )
 
 // listCaptured returns the captured collections of one type.
-func (d deployment) listCaptured(ctx context.Context, kind string) ([]cdc.TableID, error) {
+func (d deployment) listCaptured(ctx context.Context, kind string) ([]sourcedb.TableID, error) {
 	return d.listWhere(ctx, kind, d.captures)
 }
 
 // listWhere returns the wanted collections of one type in the captured databases.
 func (d deployment) listWhere(
-	ctx context.Context, kind string, isWanted func(cdc.TableID) bool,
-) (found []cdc.TableID, err error) {
+	ctx context.Context, kind string, isWanted func(sourcedb.TableID) bool,
+) (found []sourcedb.TableID, err error) {
 	databases := []string{d.database}
 	if d.database == "" {
 		if databases, err = d.client.ListDatabaseNames(ctx, bson.D{}); err != nil {
@@ -117,7 +118,7 @@ func (d deployment) listWhere(
 
 		slices.Sort(names)
 		for _, name := range names {
-			if id := (cdc.TableID{Namespace: database, Name: name}); isWanted(id) {
+			if id := (sourcedb.TableID{Namespace: database, Name: name}); isWanted(id) {
 				found = append(found, id)
 			}
 		}
@@ -126,7 +127,7 @@ func (d deployment) listWhere(
 }
 
 // measure returns about how many documents a collection has, and their average size. Both are 0 if the server does not tell.
-func (d deployment) measure(ctx context.Context, id cdc.TableID) (count, size int64) {
+func (d deployment) measure(ctx context.Context, id sourcedb.TableID) (count, size int64) {
 	stats, _ := d.client.Database(id.Namespace).RunCommand(ctx, bson.D{{Key: "collStats", Value: id.Name}}).Raw()
 	count, _ = stats.Lookup("count").AsInt64OK()
 	size, _ = stats.Lookup("avgObjSize").AsInt64OK()
@@ -134,14 +135,14 @@ func (d deployment) measure(ctx context.Context, id cdc.TableID) (count, size in
 }
 
 // chunkRows returns how many documents of a collection make about [cdc.ChunkBytes].
-func (d deployment) chunkRows(ctx context.Context, id cdc.TableID) int {
+func (d deployment) chunkRows(ctx context.Context, id sourcedb.TableID) int {
 	const usualDocumentBytes = 1 << 10
 	_, size := d.measure(ctx, id)
 	return int(max(cdc.ChunkBytes/cmp.Or(size, usualDocumentBytes), 1))
 }
 
 // uuidOf returns the UUID of a collection. It is nil if there is no such collection, or if the user may not know it.
-func (d deployment) uuidOf(ctx context.Context, id cdc.TableID) ([]byte, error) {
+func (d deployment) uuidOf(ctx context.Context, id sourcedb.TableID) ([]byte, error) {
 	const unauthorized = 13
 	found, err := d.client.Database(id.Namespace).ListCollectionSpecifications(ctx, bson.M{"name": id.Name})
 	switch {
@@ -154,7 +155,7 @@ func (d deployment) uuidOf(ctx context.Context, id cdc.TableID) ([]byte, error) 
 }
 
 // find visits documents as a majority has them at or after a time.
-func (d deployment) find(ctx context.Context, id cdc.TableID, after bson.Timestamp, q server.Query, visit func(bson.Raw) error) error {
+func (d deployment) find(ctx context.Context, id sourcedb.TableID, after bson.Timestamp, q server.Query, visit func(bson.Raw) error) error {
 	majority := options.Collection().SetReadConcern(readconcern.Majority())
 	q.Collection = d.client.Database(id.Namespace).Collection(id.Name, majority)
 	if d.isCopy() {

@@ -14,6 +14,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
@@ -46,7 +47,7 @@ func sourceSchema(head *cdc.SourceHead) *connectapi.Schema {
 
 // collection says how the documents of a captured collection become rows. It does not change.
 type collection struct {
-	table     *cdc.Table
+	table     *sourcedb.Table
 	excluded  paths
 	isReplica bool
 
@@ -54,7 +55,7 @@ type collection struct {
 }
 
 // collectionOf returns a collection, or nil if it is not captured.
-func (t *task) collectionOf(id cdc.TableID) (c *collection, err error) {
+func (t *task) collectionOf(id sourcedb.TableID) (c *collection, err error) {
 	const maxCollections = 100_000
 	if c, isKnown := t.byID[id]; isKnown {
 		return c, nil
@@ -77,7 +78,7 @@ func (t *task) collectionOf(id cdc.TableID) (c *collection, err error) {
 }
 
 // newCollection returns a captured collection. source is the schema of the source block.
-func (s *settings) newCollection(id cdc.TableID, source *connectapi.Schema) (c *collection, err error) {
+func (s *settings) newCollection(id sourcedb.TableID, source *connectapi.Schema) (c *collection, err error) {
 	c = &collection{excluded: s.excludedIn(id), isReplica: s.IsReplica}
 	if !s.IsReplica {
 		c.textErr = s.driver.CheckLoss(invalidText, "a document has a string that is not valid UTF-8")
@@ -85,7 +86,7 @@ func (s *settings) newCollection(id cdc.TableID, source *connectapi.Schema) (c *
 		return c, err
 	}
 
-	c.table, err = s.driver.NewTable(s.driver.Select(id, columnNames, columnNames[:1], nil), []cdc.Column{
+	c.table, err = s.driver.NewTable(s.driver.Select(id, columnNames, columnNames[:1], nil), []sourcedb.Column{
 		{Name: columnNames[0], Schema: connectapi.StringSchema, TypeName: "TEXT", Length: -1, Scale: -1, IsText: true},
 		{Name: columnNames[1], Schema: jsonSchema, TypeName: "JSON", Length: -1, Scale: -1},
 	}, source)
@@ -94,7 +95,7 @@ func (s *settings) newCollection(id cdc.TableID, source *connectapi.Schema) (c *
 
 // rowWriter makes rows. It keeps its memory, so each is valid until the next.
 type rowWriter struct {
-	cdc.Row
+	sourcedb.Row
 	text []byte
 
 	hasReplaced bool // a string of the row is not UTF-8
@@ -109,7 +110,7 @@ func (w *rowWriter) check(c *collection) error {
 }
 
 // write returns the row for the _id in key, and a document or nil. The two may be the same.
-func (w *rowWriter) write(c *collection, key, document bsoncore.Document) *cdc.Row {
+func (w *rowWriter) write(c *collection, key, document bsoncore.Document) *sourcedb.Row {
 	style, id := eventStyle, key.Lookup("_id")
 	if c.isReplica {
 		style, w.text = rowStyle, appendRowID(w.text[:0], id)
@@ -231,14 +232,14 @@ func readEvent(raw bson.Raw) (e event) {
 	return e
 }
 
-func idOf(namespace bsoncore.Document) (id cdc.TableID) {
+func idOf(namespace bsoncore.Document) (id sourcedb.TableID) {
 	id.Namespace, _ = namespace.Lookup("db").StringValueOK()
 	id.Name, _ = namespace.Lookup("coll").StringValueOK()
 	return id
 }
 
 // appendSource appends the source block of an event, or with a mark of a snapshot's row.
-func (t *task) appendSource(dst []byte, id cdc.TableID, mark string, e *event) []byte {
+func (t *task) appendSource(dst []byte, id sourcedb.TableID, mark string, e *event) []byte {
 	dst = t.head.Append(dst, e.millis()*1000, mark, id.Namespace, nil)
 	dst = connectapi.AppendInt(connectapi.AppendString(dst, id.Name), int64(e.time.I))
 	if e.session == nil {
@@ -257,10 +258,10 @@ func (t *task) appendSource(dst []byte, id cdc.TableID, mark string, e *event) [
 // changeWriter has the memory for a change.
 type changeWriter struct {
 	before, after rowWriter
-	change        cdc.Change
+	change        sourcedb.Change
 }
 
-var operations = map[string]cdc.Operation{"insert": cdc.Create, "update": cdc.Update, "replace": cdc.Update, "delete": cdc.Delete}
+var operations = map[string]sourcedb.Operation{"insert": sourcedb.Create, "update": sourcedb.Update, "replace": sourcedb.Update, "delete": sourcedb.Delete}
 
 // handle passes an event on, and moves the position after it.
 func (s *stream) handle(raw bson.Raw) (err error) {
@@ -295,7 +296,7 @@ func (s *stream) handle(raw bson.Raw) (err error) {
 	return nil
 }
 
-func (s *stream) addChange(id cdc.TableID, operation cdc.Operation, e *event) error {
+func (s *stream) addChange(id sourcedb.TableID, operation sourcedb.Operation, e *event) error {
 	c, err := s.collectionOf(id)
 	switch {
 	case c == nil:
@@ -308,28 +309,28 @@ func (s *stream) addChange(id cdc.TableID, operation cdc.Operation, e *event) er
 		return nil
 	case e.mayHaveMoved(operation):
 		if e.after, err = s.findByID(id, e); e.after != nil {
-			operation = cdc.Update
+			operation = sourcedb.Update
 		}
 	}
 
 	// The document of such an update was deleted since, or its collection was dropped or renamed.
-	if isGone := s.replicas != nil && operation == cdc.Update && e.after == nil; isGone || err != nil {
+	if isGone := s.replicas != nil && operation == sourcedb.Update && e.after == nil; isGone || err != nil {
 		return err
 	}
 
 	w := &s.writer
-	w.change = cdc.Change{Table: c.table, Operation: operation, Source: s.appendSource(w.change.Source[:0], id, "false", e)}
-	if operation == cdc.Delete || e.before != nil {
+	w.change = sourcedb.Change{Table: c.table, Operation: operation, Source: s.appendSource(w.change.Source[:0], id, "false", e)}
+	if operation == sourcedb.Delete || e.before != nil {
 		w.change.Before, w.change.IsBeforePartial = w.before.write(c, e.key, e.before), e.before == nil
 		err = w.before.check(c)
 	}
-	if operation != cdc.Delete {
+	if operation != sourcedb.Delete {
 		w.change.After = w.after.write(c, e.key, e.after)
 	}
 	if e.updateDescription != nil {
 		w.after.addDescription(e.updateDescription, c.excluded)
 	}
-	if err == nil && operation != cdc.Delete {
+	if err == nil && operation != sourcedb.Delete {
 		err = w.after.check(c)
 	}
 	if err != nil {
@@ -344,14 +345,14 @@ func (s *stream) addChange(id cdc.TableID, operation cdc.Operation, e *event) er
 // mayHaveMoved reports whether a document of a sharded collection may still exist under another shard key, although the event
 // says that it is gone. The server looks an updated document up by its old shard key, and finds none if that has changed. A
 // move to another shard is a delete and an insert in one transaction, which the stream may have in either order.
-func (e *event) mayHaveMoved(operation cdc.Operation) bool {
+func (e *event) mayHaveMoved(operation sourcedb.Operation) bool {
 	fields, _ := e.key.Elements()
 	hasShardKey := len(fields) > 1
-	return hasShardKey && (operation == cdc.Update && e.after == nil || operation == cdc.Delete && e.session != nil)
+	return hasShardKey && (operation == sourcedb.Update && e.after == nil || operation == sourcedb.Delete && e.session != nil)
 }
 
 // findByID returns the document of an event as it is now, or nil.
-func (s *stream) findByID(id cdc.TableID, e *event) (found bsoncore.Document, err error) {
+func (s *stream) findByID(id sourcedb.TableID, e *event) (found bsoncore.Document, err error) {
 	byID := server.Query{Filter: bson.M{"_id": bson.M{"$eq": bson.Raw(e.key).Lookup("_id")}}, Options: options.Find().SetLimit(1)}
 	err = s.find(s.ctx, id, e.time, byID, func(document bson.Raw) error {
 		found = slices.Clone(bsoncore.Document(document))
@@ -361,7 +362,7 @@ func (s *stream) findByID(id cdc.TableID, e *event) (found bsoncore.Document, er
 }
 
 // rename has a collection loaded under its new name. The lookups of its last updates have failed under the old one.
-func (s *stream) rename(from, to cdc.TableID) error {
+func (s *stream) rename(from, to sourcedb.TableID) error {
 	if err := s.checkRename(from, to); err != nil {
 		return err
 	}
@@ -387,15 +388,15 @@ func (s *stream) rename(from, to cdc.TableID) error {
 }
 
 func (t *task) define(c *collection) {
-	columns := []cdc.ColumnVersion{{ID: "1", Name: columnNames[0]}, {ID: "2", Name: columnNames[1]}}
-	v := cdc.Version{ID: c.table.ID, Table: c.table, Columns: columns, Key: columnNames[:1], Note: c.excluded.digest()}
+	columns := []sourcedb.ColumnVersion{{ID: "1", Name: columnNames[0]}, {ID: "2", Name: columnNames[1]}}
+	v := sourcedb.Version{ID: c.table.ID, Table: c.table, Columns: columns, Key: columnNames[:1], Note: c.excluded.digest()}
 
 	known, _ := t.replicas.Known(v.ID, 0)
 	v.IsRewritten = known.Note != v.Note
 	t.replicas.Define(v)
 }
 
-func (t *task) defineAll(captured []cdc.TableID) error {
+func (t *task) defineAll(captured []sourcedb.TableID) error {
 	for _, id := range captured {
 		c, err := t.collectionOf(id)
 		if c == nil {

@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // The entries of field.exclude.list go by the names of collections, and the task keeps no former names. So it stops at a rename
@@ -59,7 +60,7 @@ func (s *settings) readExclusions() error {
 }
 
 // pathsIn returns the fields that the entry names in a collection.
-func (e exclusion) pathsIn(id cdc.TableID) (excluded paths) {
+func (e exclusion) pathsIn(id sourcedb.TableID) (excluded paths) {
 	for _, field := range e.readings {
 		if e.database.MatchString(id.Namespace) && field.collection.MatchString(id.Name) {
 			excluded = append(excluded, field.path)
@@ -69,7 +70,7 @@ func (e exclusion) pathsIn(id cdc.TableID) (excluded paths) {
 }
 
 // excludedIn returns the paths of the fields that are not sent of a collection.
-func (s *settings) excludedIn(id cdc.TableID) (excluded paths) {
+func (s *settings) excludedIn(id sourcedb.TableID) (excluded paths) {
 	for _, e := range s.exclusions {
 		excluded = append(excluded, e.pathsIn(id)...)
 	}
@@ -98,7 +99,7 @@ func (t *task) followExclusions() error {
 		return nil
 	}
 
-	var changed []cdc.TableID
+	var changed []sourcedb.TableID
 	for id := range t.replicas.Tables() {
 		known, _ := t.replicas.Known(id, 0)
 		if t.captures(id) && known.Note != timeSeriesNote && known.Note != t.excludedIn(id).digest() {
@@ -109,7 +110,7 @@ func (t *task) followExclusions() error {
 }
 
 // checkRename returns an error if a field is excluded under the old name of a collection, and not under its new one.
-func (s *settings) checkRename(from, to cdc.TableID) error {
+func (s *settings) checkRename(from, to sourcedb.TableID) error {
 	var missing []string
 	kept := s.excludedIn(to)
 	for _, path := range s.excludedIn(from) {
@@ -141,7 +142,7 @@ func (d deployment) checkExclusions(ctx context.Context, rule nameRule) error {
 	if len(d.exclusions) == 0 {
 		return nil
 	}
-	existing, err := d.listWhere(ctx, collectionType, func(id cdc.TableID) bool { return !workCollection.MatchString(id.Name) })
+	existing, err := d.listWhere(ctx, collectionType, func(id sourcedb.TableID) bool { return !workCollection.MatchString(id.Name) })
 	if err != nil || len(existing) == 0 {
 		return err
 	}
@@ -153,7 +154,7 @@ func (d deployment) checkExclusions(ctx context.Context, rule nameRule) error {
 	isExcluded := func(field excludedField) bool { return excluded.covers(field.path) }
 
 	for _, e := range d.exclusions {
-		isUsed := slices.ContainsFunc(existing, func(id cdc.TableID) bool { return len(e.pathsIn(id)) > 0 })
+		isUsed := slices.ContainsFunc(existing, func(id sourcedb.TableID) bool { return len(e.pathsIn(id)) > 0 })
 		mayBeFormer := rule == formerNamesAllowed && slices.ContainsFunc(e.readings, isExcluded)
 		if !isUsed && !mayBeFormer {
 			return connectapi.ConfigErrorf(exclusionsKey, "%s: %s matches no collection; the form is database.collection.field. "+

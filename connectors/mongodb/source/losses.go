@@ -6,6 +6,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // These are the codes of the conditions about documents that sinks keep, although they are gone.
@@ -33,7 +34,7 @@ func (d deployment) checkTimeSeries(ctx context.Context) error {
 }
 
 // showOrphanedDocuments reports that a collection was dropped or renamed. The change stream has no events for its documents.
-func (t *task) showOrphanedDocuments(code string, id cdc.TableID, what string) {
+func (t *task) showOrphanedDocuments(code string, id sourcedb.TableID, what string) {
 	if t.captures(id) {
 		t.showWrongDocuments(code, id, connectapi.Remedy{}, fmt.Sprintf("a collection was %s, and sinks keep its documents. Remove "+
 			"them there, or if it exists again, run", what))
@@ -41,7 +42,7 @@ func (t *task) showOrphanedDocuments(code string, id cdc.TableID, what string) {
 }
 
 // showWrongDocuments reports a loss. text is followed by the command that replaces the documents of the collection.
-func (t *task) showWrongDocuments(code string, id cdc.TableID, remedy connectapi.Remedy, text string) {
+func (t *task) showWrongDocuments(code string, id sourcedb.TableID, remedy connectapi.Remedy, text string) {
 	t.driver.Status().Set(connectapi.Condition{
 		Code:     code,
 		Subject:  connectapi.Subject{Table: id.String()},
@@ -52,7 +53,7 @@ func (t *task) showWrongDocuments(code string, id cdc.TableID, remedy connectapi
 }
 
 // JobDone implements [cdc.JobObserver].
-func (t *task) JobDone(job cdc.Job) {
+func (t *task) JobDone(job sourcedb.Job) {
 	if !job.Replaces {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -42,7 +43,7 @@ func TestAnEventIsRefusedForBytesThatAreNoUTF8UnlessASettingAcceptsThat(t *testi
 		if err != nil {
 			t.Fatal(err)
 		}
-		users, err := s.newCollection(cdc.TableID{Namespace: "shop", Name: "users"}, connectapi.StringSchema)
+		users, err := s.newCollection(sourcedb.TableID{Namespace: "shop", Name: "users"}, connectapi.StringSchema)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
 
@@ -21,18 +22,18 @@ func (s *settings) openPlanner(ctx context.Context, host connectapi.SourceContex
 }
 
 // DefineForPlan implements [cdc.Planner]. The task changes nothing in the server.
-func (t *task) DefineForPlan(ctx context.Context) (inventory cdc.Inventory, err error) {
+func (t *task) DefineForPlan(ctx context.Context) (inventory sourcedb.Inventory, err error) {
 	if err := (snapshot{task: t}).DefineTables(); err != nil {
 		return inventory, err
 	}
 
-	inventory.Sizes = map[cdc.TableID]tablescan.Size{}
+	inventory.Sizes = map[sourcedb.TableID]tablescan.Size{}
 	for id := range t.replicas.Tables() {
 		count, size := t.measure(ctx, id)
 		inventory.Sizes[id] = tablescan.Size{Rows: count, Bytes: count * size}
 	}
 
-	isUncaptured := func(id cdc.TableID) bool { return !t.captures(id) && !workCollection.MatchString(id.Name) }
+	isUncaptured := func(id sourcedb.TableID) bool { return !t.captures(id) && !workCollection.MatchString(id.Name) }
 	inventory.Uncaptured, err = t.listWhere(ctx, collectionType, isUncaptured)
 	return inventory, err
 }

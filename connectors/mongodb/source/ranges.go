@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
@@ -19,27 +20,27 @@ import (
 // A range has no transaction and takes no lock. It reads what a majority has at or after the cluster time at which it begins, so
 // it may also see later changes. The stream repeats those, and no failover can undo them.
 
-// DescribeRanges implements [cdc.RangeStream]. It names the replica set.
-func (s *stream) DescribeRanges(cdc.TableID, uint32) (json.RawMessage, error) {
+// DescribeRanges implements [sourcedb.RangeStream]. It names the replica set.
+func (s *stream) DescribeRanges(sourcedb.TableID, uint32) (json.RawMessage, error) {
 	return json.Marshal(s.position.setID)
 }
 
-// HasPassed implements [cdc.RangeStream].
-func (s *stream) HasPassed(p cdc.Place) bool {
+// HasPassed implements [sourcedb.RangeStream].
+func (s *stream) HasPassed(p sourcedb.Place) bool {
 	at, _ := timeOfPlace(p)
 	return s.hasRead(at)
 }
 
-// NoteRangeError implements [cdc.RangeStream]. No error of this connector has details.
+// NoteRangeError implements [sourcedb.RangeStream]. No error of this connector has details.
 func (s *stream) NoteRangeError([]byte) bool { return false }
 
 // placeOf returns the place after so many events with a cluster time.
-func placeOf(at bson.Timestamp, events uint32) cdc.Place {
-	return cdc.Place{Log: "oplog", File: at.T, Offset: uint64(at.I)<<32 | uint64(events)}
+func placeOf(at bson.Timestamp, events uint32) sourcedb.Place {
+	return sourcedb.Place{Log: "oplog", File: at.T, Offset: uint64(at.I)<<32 | uint64(events)}
 }
 
 // timeOfPlace is the reverse of placeOf.
-func timeOfPlace(p cdc.Place) (at bson.Timestamp, events uint32) {
+func timeOfPlace(p sourcedb.Place) (at bson.Timestamp, events uint32) {
 	return bson.Timestamp{T: p.File, I: uint32(p.Offset >> 32)}, uint32(p.Offset)
 }
 
@@ -50,7 +51,7 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 		return nil, err
 	}
 
-	ranges := s.driver.NewSession(func(ctx context.Context, _ *cdc.Status) (cdc.RangeSession, error) {
+	ranges := s.driver.NewSession(func(ctx context.Context, _ *cdc.Status) (sourcedb.RangeSession, error) {
 		d, err := s.connect()
 		if err != nil {
 			return nil, err
@@ -66,7 +67,7 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 	return cdc.WithPlans(ranges, s.openPlanner), nil
 }
 
-// rangeSession is the [cdc.RangeSession].
+// rangeSession is the [sourcedb.RangeSession].
 type rangeSession struct {
 	deployment
 	ctx      context.Context
@@ -75,17 +76,17 @@ type rangeSession struct {
 
 func (s *rangeSession) Close() { server.Disconnect(s.client) }
 
-func (s *rangeSession) Classify(err error) cdc.Failure { return classify(err) }
+func (s *rangeSession) Classify(err error) sourcedb.Failure { return classify(err) }
 
 func (s *rangeSession) End() error { return nil }
 
-func (s *rangeSession) Open(ctx context.Context, t cdc.RangeTable) (none cdc.RangeScan, _ error) {
+func (s *rangeSession) Open(ctx context.Context, t sourcedb.RangeTable) (none sourcedb.RangeScan, _ error) {
 	var setID string
 	if err := json.Unmarshal(t.Details, &setID); err != nil {
 		return none, err
 	}
 	if setID != "" && s.identity.setID != "" && setID != s.identity.setID {
-		return none, cdc.ErrOtherLog
+		return none, sourcedb.ErrOtherLog
 	}
 
 	c, err := s.newCollection(t.ID, connectapi.StringSchema)
@@ -99,11 +100,11 @@ func (s *rangeSession) Open(ctx context.Context, t cdc.RangeTable) (none cdc.Ran
 	}
 	opened := &rangeScan{scan: scan{ctx: s.ctx, deployment: s.deployment, collection: c, filter: bson.M{}}, streamed: streamed}
 	opened.after, err = s.clusterTime(ctx)
-	return cdc.RangeScan{Scan: opened, Order: "_id", Rows: s.chunkRows(ctx, t.ID)}, err
+	return sourcedb.RangeScan{Scan: opened, Order: "_id", Rows: s.chunkRows(ctx, t.ID)}, err
 }
 
 // Begin notes which collection has the name. If another one has taken it before, the stream tells so before the place.
-func (s *rangeSession) Begin(ctx context.Context, opened cdc.RangeScan) (none cdc.Place, err error) {
+func (s *rangeSession) Begin(ctx context.Context, opened sourcedb.RangeScan) (none sourcedb.Place, err error) {
 	r := opened.Scan.(*rangeScan)
 	if r.uuid, err = s.uuidOf(ctx, r.collection.table.ID); err != nil {
 		return none, err
@@ -113,16 +114,16 @@ func (s *rangeSession) Begin(ctx context.Context, opened cdc.RangeScan) (none cd
 	}
 
 	if r.after.Before(r.streamed) {
-		return none, &cdc.WaitError{Reason: "the server has yet to reach the position of the change stream"}
+		return none, &sourcedb.WaitError{Reason: "the server has yet to reach the position of the change stream"}
 	}
 	return placeOf(r.after, 0), nil
 }
 
-func (s *rangeSession) BeginExact(context.Context, []cdc.RangeScan) (cdc.Place, error) {
-	return cdc.Place{}, errors.New("a collection can't be loaded without a key. Keep _id in its rule")
+func (s *rangeSession) BeginExact(context.Context, []sourcedb.RangeScan) (sourcedb.Place, error) {
+	return sourcedb.Place{}, errors.New("a collection can't be loaded without a key. Keep _id in its rule")
 }
 
-// rangeScan is the [cdc.Scan] of a rangeSession.
+// rangeScan is the [sourcedb.Scan] of a rangeSession.
 type rangeScan struct {
 	scan
 	streamed bson.Timestamp // the stream had read no later event when the load began
@@ -130,11 +131,11 @@ type rangeScan struct {
 }
 
 // Read checks the collection at the first document. From then on, the server ends the cursor if the collection is replaced.
-func (s *rangeScan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s *rangeScan) Read(ctx context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	const namespaceNotFound, queryPlanKilled = 26, 175
 
 	isChecked := false
-	err := s.scan.Read(ctx, c, func(t *cdc.Table, row *cdc.Row) error {
+	err := s.scan.Read(ctx, c, func(t *sourcedb.Table, row *sourcedb.Row) error {
 		if !isChecked {
 			uuid, err := s.deployment.uuidOf(ctx, t.ID)
 			if err != nil {

@@ -12,6 +12,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
@@ -68,7 +69,7 @@ func (t *task) NextSnapshot(ctx context.Context) (cdc.Snapshot, error) {
 }
 
 // SnapshotSource implements [cdc.Snapshots].
-func (t *task) SnapshotSource(id cdc.TableID, mark string) []byte {
+func (t *task) SnapshotSource(id sourcedb.TableID, mark string) []byte {
 	return t.appendSource(nil, id, mark, &event{time: t.position.time})
 }
 
@@ -87,11 +88,11 @@ func (s snapshot) DefineTables() error {
 		return err
 	}
 
-	isThere := map[cdc.TableID]bool{}
+	isThere := map[sourcedb.TableID]bool{}
 	for _, id := range captured {
 		isThere[id] = true
 	}
-	s.replicas.DropUnless(func(id cdc.TableID, _ uint32) bool { return isThere[id] || s.isTimeSeries(id) })
+	s.replicas.DropUnless(func(id sourcedb.TableID, _ uint32) bool { return isThere[id] || s.isTimeSeries(id) })
 	if err := s.defineAll(captured); err != nil {
 		return err
 	}
@@ -99,7 +100,7 @@ func (s snapshot) DefineTables() error {
 }
 
 func (s snapshot) Plan(ctx context.Context) (plan cdc.Plan, _ error) {
-	s.state.ConsistentJobs = slices.DeleteFunc(s.state.ConsistentJobs, func(job cdc.Job) bool { return !s.captures(job.Table) })
+	s.state.ConsistentJobs = slices.DeleteFunc(s.state.ConsistentJobs, func(job sourcedb.Job) bool { return !s.captures(job.Table) })
 
 	for _, job := range s.state.ConsistentJobs {
 		c, err := s.collectionOf(job.Table)
@@ -122,7 +123,7 @@ func (s snapshot) Plan(ctx context.Context) (plan cdc.Plan, _ error) {
 	return plan, nil
 }
 
-// scan is a [cdc.Scan]. Its bounds are positions in the _id index, because a comparison in a query only matches values of one
+// scan is a [sourcedb.Scan]. Its bounds are positions in the _id index, because a comparison in a query only matches values of one
 // type. Unlike in SQL, a chunk has its lower bound, and not its upper one.
 type scan struct {
 	ctx        context.Context
@@ -133,9 +134,9 @@ type scan struct {
 }
 
 // within returns the options of a query for a chunk.
-func within(c cdc.Chunk) (*options.FindOptionsBuilder, error) {
+func within(c sourcedb.Chunk) (*options.FindOptionsBuilder, error) {
 	o := options.Find().SetHint(bson.M{"_id": 1})
-	for i, bound := range []cdc.Bound{c.After, c.Last} {
+	for i, bound := range []sourcedb.Bound{c.After, c.Last} {
 		if len(bound) == 0 {
 			continue
 		}
@@ -153,7 +154,7 @@ func within(c cdc.Chunk) (*options.FindOptionsBuilder, error) {
 	return o, nil
 }
 
-func (s scan) NextBound(c cdc.Chunk, rows int) (bound cdc.Bound, _ error) {
+func (s scan) NextBound(c sourcedb.Chunk, rows int) (bound sourcedb.Bound, _ error) {
 	o, err := within(c)
 	if err != nil {
 		return nil, err
@@ -161,13 +162,13 @@ func (s scan) NextBound(c cdc.Chunk, rows int) (bound cdc.Bound, _ error) {
 
 	query := server.Query{Filter: bson.M{}, Options: o.SetProjection(bson.M{"_id": 1}).SetSkip(int64(rows)).SetLimit(1)}
 	err = s.deployment.find(s.ctx, s.collection.table.ID, s.after, query, func(key bson.Raw) error {
-		bound = cdc.Bound{base64.StdEncoding.EncodeToString(key)}
+		bound = sourcedb.Bound{base64.StdEncoding.EncodeToString(key)}
 		return nil
 	})
 	return bound, err
 }
 
-func (s scan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
+func (s scan) Read(ctx context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 	o, err := within(c)
 	if err != nil {
 		return err
@@ -184,8 +185,8 @@ func (s scan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.
 	})
 }
 
-// PrepareRead implements [cdc.TableReader], for the stream and for the samples of a plan.
-func (t *task) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
+// PrepareRead implements [sourcedb.TableReader], for the stream and for the samples of a plan.
+func (t *task) PrepareRead(r sourcedb.TableRead) (sourcedb.ReadFunc, error) {
 	c, err := t.collectionOf(r.Table)
 	if c == nil {
 		return nil, cmp.Or(err, cdc.ErrTableGone)
@@ -201,7 +202,7 @@ func (t *task) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 	}
 
 	settings := t.settings
-	return func(ctx context.Context, emit func(*cdc.Table, *cdc.Row) error) error {
+	return func(ctx context.Context, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
 		d, err := settings.connect()
 		if err != nil {
 			return err
@@ -212,6 +213,6 @@ func (t *task) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
 		if err != nil {
 			return err
 		}
-		return scan{ctx, d, c, now, filter}.Read(ctx, cdc.Chunk{}, emit)
+		return scan{ctx, d, c, now, filter}.Read(ctx, sourcedb.Chunk{}, emit)
 	}, nil
 }

@@ -151,7 +151,7 @@ func (s *stream) hasRead(end bson.Timestamp) bool {
 	return s.position.time.After(end) || s.isIdle && s.position.time == end
 }
 
-// FindEnd implements [cdc.EndFinder]. It also finds the collections that are new and empty, of which the stream does not tell.
+// FindEnd implements [sourcedb.EndFinder]. It also finds the collections that are new and empty, of which the stream does not tell.
 func (s *stream) FindEnd() (func() (bool, error), error) {
 	captured, err := s.Tables()
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
@@ -55,7 +56,7 @@ type task struct {
 	source   *connectapi.Schema
 	ctx      context.Context // of the connection
 
-	byID     map[cdc.TableID]*collection // nil for one that is not captured
+	byID     map[sourcedb.TableID]*collection // nil for one that is not captured
 	position position
 	state    cdc.SnapshotState
 }
@@ -78,7 +79,7 @@ func newTask(s *settings, host connectapi.SourceContext) (*task, error) {
 	t := &task{
 		deployment: deployment{settings: s},
 		head:       cdc.NewSourceHead("mongodb", s.Prefix),
-		byID:       map[cdc.TableID]*collection{},
+		byID:       map[sourcedb.TableID]*collection{},
 		state:      cdc.NewSnapshotState(),
 	}
 	t.source = sourceSchema(t.head)
@@ -160,11 +161,11 @@ func (t *task) Position() string {
 	return fmt.Sprintf("%s #%d", time.Unix(int64(at.T), 0).UTC().Format(time.RFC3339), at.I)
 }
 
-// Place implements [cdc.Placer].
-func (t *task) Place() cdc.Place {
+// Place implements [sourcedb.Placer].
+func (t *task) Place() sourcedb.Place {
 	p := t.position
 	if p.time.IsZero() {
-		return cdc.Place{}
+		return sourcedb.Place{}
 	}
 	return placeOf(p.time, p.events)
 }
@@ -180,29 +181,29 @@ func (t *task) Connect(ctx context.Context) error {
 func (t *task) Disconnect() { server.Disconnect(t.client) }
 
 // Classify implements [cdc.Database].
-func (t *task) Classify(err error) cdc.Failure { return classify(err) }
+func (t *task) Classify(err error) sourcedb.Failure { return classify(err) }
 
-func classify(err error) cdc.Failure {
+func classify(err error) sourcedb.Failure {
 	switch {
 	case errors.Is(err, errStreamEnded):
-		return cdc.Outdated
+		return sourcedb.Outdated
 	case connectapi.KindOf(server.Classify(err)) == connectapi.Transient, connectapi.IsUnreachable(err):
-		return cdc.Transient
+		return sourcedb.Transient
 	}
-	return cdc.Fatal
+	return sourcedb.Fatal
 }
 
 // Tables implements [cdc.Catalog].
-func (t *task) Tables() ([]cdc.TableID, error) { return t.listCaptured(t.ctx, collectionType) }
+func (t *task) Tables() ([]sourcedb.TableID, error) { return t.listCaptured(t.ctx, collectionType) }
 
 // EstimateRows implements [cdc.Catalog].
-func (t *task) EstimateRows(id cdc.TableID) (int64, error) {
+func (t *task) EstimateRows(id sourcedb.TableID) (int64, error) {
 	count, _ := t.measure(t.ctx, id)
 	return count, nil
 }
 
-// EstimateSize implements [cdc.SizeEstimator].
-func (t *task) EstimateSize(id cdc.TableID) (tablescan.Size, error) {
+// EstimateSize implements [sourcedb.SizeEstimator].
+func (t *task) EstimateSize(id sourcedb.TableID) (tablescan.Size, error) {
 	count, size := t.measure(t.ctx, id)
 	return tablescan.Size{Rows: count, Bytes: count * size}, nil
 }
@@ -231,7 +232,7 @@ func (t *task) Recover(ctx context.Context, err error) error {
 		return fmt.Errorf("an event after %s has more than the 16 MiB that MongoDB can send. Set capture.mode=change_streams, "+
 			"or delete the offsets for a new snapshot: %w", t.Position(), err)
 	case !isReplaced && !server.HasCode(err, historyLost):
-		if classify(err) == cdc.Fatal {
+		if classify(err) == sourcedb.Fatal {
 			return server.Classify(err)
 		}
 		return err

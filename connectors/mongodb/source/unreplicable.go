@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // timeSeriesNote is the note of a version that stands for a time series collection.
 const timeSeriesNote = "time series"
 
-func (t *task) isTimeSeries(id cdc.TableID) bool {
+func (t *task) isTimeSeries(id sourcedb.TableID) bool {
 	known, _ := t.replicas.Known(id, 0)
 	return known.Note == timeSeriesNote
 }
@@ -27,16 +27,16 @@ func (t *task) showUnreplicable() error {
 		return err
 	}
 
-	t.replicas.DropUnless(func(id cdc.TableID, _ uint32) bool { return !t.isTimeSeries(id) || slices.Contains(series, id) })
+	t.replicas.DropUnless(func(id sourcedb.TableID, _ uint32) bool { return !t.isTimeSeries(id) || slices.Contains(series, id) })
 	for _, id := range series {
 		problem := fmt.Sprintf("%s is a time series collection, for which MongoDB has no change stream. Leave it out with the "+
 			"pipeline's tables, or with --exclude-tables", id)
-		t.replicas.Define(cdc.Version{ID: id, Problem: problem, Note: timeSeriesNote})
+		t.replicas.Define(sourcedb.Version{ID: id, Problem: problem, Note: timeSeriesNote})
 	}
 
-	var omissions []cdc.Omission
+	var omissions []sourcedb.Omission
 	for _, id := range views {
-		omissions = append(omissions, cdc.Omission{Table: id, Reason: "MongoDB has no change stream for a view"})
+		omissions = append(omissions, sourcedb.Omission{Table: id, Reason: "MongoDB has no change stream for a view"})
 	}
 	t.replicas.ShowOmissions(omissions)
 	return nil

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
@@ -34,9 +35,9 @@ func newComparingTask() *comparingTask {
 func (*comparingTask) EstimateSize(string, *tablestream.Scope) (tablescan.Size, error) {
 	return tablescan.Size{Rows: 10 * smallRows}, nil
 }
-func (*comparingTask) HasPassed(Place) (bool, error) { return true, nil }
-func (*comparingTask) Note(string, json.RawMessage)  {}
-func (*comparingTask) Fail(string, *Failure) error   { return nil }
+func (*comparingTask) HasPassed(sourcedb.Place) (bool, error) { return true, nil }
+func (*comparingTask) Note(string, json.RawMessage)           {}
+func (*comparingTask) Fail(string, *Failure) error            { return nil }
 
 func (*comparingTask) Describe(string, *tablestream.Scope) (*Description, error) {
 	return &Description{Members: []string{"t"}}, nil
@@ -46,7 +47,7 @@ func (k *comparingTask) NoteLoaded(_ string, targets []string) {
 	k.loaded = append(k.loaded, targets...)
 }
 
-func (k *comparingTask) Send(topic string, h streamformat.Header, _ *Place) {
+func (k *comparingTask) Send(topic string, h streamformat.Header, _ *sourcedb.Place) {
 	k.marks = append(k.marks, fmt.Sprintf("%s %s %s", topic, h.Ranges.Step, strings.Join(h.Targets, "+")))
 }
 

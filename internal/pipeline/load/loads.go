@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
@@ -65,7 +66,7 @@ type load struct {
 	isWide          bool  // see wideranges.go
 	largeRows       int64 // see LargeRanges.MaxRows
 	stretched       map[copierID]stretchedRange
-	snapshot        *Place
+	snapshot        *sourcedb.Place
 	avoidsSharing   bool               // its shared snapshot has failed
 	seconds         map[string]float64 // that each target has taken
 

@@ -167,13 +167,6 @@ type Target struct {
 	Adopts     []string `json:"adopts,omitempty"`      // the patterns of the tables that it may have before their first load
 }
 
-// Place is a position in the source's log.
-type Place struct {
-	Log    string `json:"log,omitempty"`
-	File   uint32 `json:"file,omitempty"`
-	Offset uint64 `json:"offset,omitempty"`
-}
-
 // AllMembers is the [Range.Member] of the only range of a table without a key.
 const AllMembers = -1
 
@@ -298,6 +291,7 @@ type Failure struct {
 }
 
 func (f *Failure) Error() string { return f.Message }
+
 func (f *Failure) Unwrap() error { return f.cause }
 
 // Fail returns a failure that wraps an error.

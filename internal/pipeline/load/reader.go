@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"time"
+
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // PieceBytes is the size at which a reader passes rows on.
@@ -59,7 +61,7 @@ type Start struct {
 	IsLarge bool `json:"large,omitempty"`
 
 	// Place is at or after all transactions that the read sees. For a table without a key, it sees exactly those before it.
-	Place Place `json:"place"`
+	Place sourcedb.Place `json:"place"`
 }
 
 // Report describes a read that has ended.

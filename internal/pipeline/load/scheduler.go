@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -46,10 +47,10 @@ type Stream interface {
 	Describe(topic string, scope *tablestream.Scope) (*Description, error)
 
 	// HasPassed reports whether the stream has passed a place. It returns an error if that is in another log.
-	HasPassed(p Place) (bool, error)
+	HasPassed(p sourcedb.Place) (bool, error)
 
 	// Send adds a mark to the topic of a table, at the stream's position. snapshot is nil unless the table has no key.
-	Send(topic string, h streamformat.Header, snapshot *Place)
+	Send(topic string, h streamformat.Header, snapshot *sourcedb.Place)
 
 	// NoteLoaded says that some targets have all ranges of a table.
 	NoteLoaded(topic string, targets []string)
@@ -63,11 +64,11 @@ type Stream interface {
 
 // Description is what a source says about a table that is loaded.
 type Description struct {
-	Spec    json.RawMessage // for a Reader
-	Digest  string          // if it changes, the ranges so far are void
-	Members []string        // the sorted names of the source tables to read
-	IsExact bool            // it has no key, so all its rows must be read at one position
-	Share   ShareFunc       // nil unless several readers can do that
+	Spec    json.RawMessage    // for a Reader
+	Digest  string             // if it changes, the ranges so far are void
+	Members []string           // the sorted names of the source tables to read
+	IsExact bool               // it has no key, so all its rows must be read at one position
+	Share   sourcedb.ShareFunc // nil unless several readers can do that
 
 	WithVectors *tablestream.Definition // its definition if it has vectors, and else nil
 

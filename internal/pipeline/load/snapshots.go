@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // A table without a key has to be read at one position, so it begins as a single range. If its reader finds it large, the source's
@@ -12,12 +14,9 @@ import (
 
 // Snapshot is a state of the source that several sessions can read.
 type Snapshot struct {
-	Name  string `json:"name"`
-	Place Place  `json:"place"` // it has exactly the transactions before this place
+	Name  string         `json:"name"`
+	Place sourcedb.Place `json:"place"` // it has exactly the transactions before this place
 }
-
-// ShareFunc takes a snapshot, and keeps it until ctx ends. It runs beside the stream.
-type ShareFunc func(ctx context.Context) (Snapshot, error)
 
 // sharedSnapshot is the snapshot of a load, and of the loads that were detached from it.
 type sharedSnapshot struct {
@@ -40,7 +39,8 @@ func (s *Scheduler) share(l *load) {
 	l.advancedAt = time.Now()
 
 	go func() {
-		snapshot, err := d.Share(ctx)
+		name, place, err := d.Share(ctx)
+		snapshot := Snapshot{Name: name, Place: place}
 		s.mu.Lock()
 		defer s.mu.Unlock()
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -69,7 +70,7 @@ type record struct {
 	position   int // the number of entries up to it
 	mark       *streamformat.Header
 	definition int
-	snapshot   *Place
+	snapshot   *sourcedb.Place
 }
 
 type offset struct {
@@ -228,7 +229,10 @@ func (k *task) Describe(topic string, _ *tablestream.Scope) (d *Description, err
 	d = &Description{Digest: strconv.Itoa(p.Definition), Members: []string{topic}}
 	k.locked(func() { d.IsExact = k.tables[topic].isKeyless })
 	if k.snapshots != nil {
-		d.Share = func(ctx context.Context) (Snapshot, error) { return k.share(ctx, topic) }
+		d.Share = func(ctx context.Context) (string, sourcedb.Place, error) {
+			snapshot, err := k.share(ctx, topic)
+			return snapshot.Name, snapshot.Place, err
+		}
 	}
 	d.Spec, err = json.Marshal(p)
 	return d, err
@@ -241,15 +245,15 @@ func (w *world) share(ctx context.Context, table string) (Snapshot, error) {
 		return Snapshot{}, errAway
 	}
 
-	s := Snapshot{Name: fmt.Sprint(newID()), Place: Place{Offset: uint64(len(w.log))}}
+	s := Snapshot{Name: fmt.Sprint(newID()), Place: sourcedb.Place{Offset: uint64(len(w.log))}}
 	w.snapshots[s.Name] = maps.Clone(w.tables[table].rows)
 	context.AfterFunc(ctx, func() { w.locked(func() { delete(w.snapshots, s.Name) }) })
 	return s, nil
 }
 
-func (k *task) HasPassed(p Place) (bool, error) { return uint64(k.position) >= p.Offset, nil }
+func (k *task) HasPassed(p sourcedb.Place) (bool, error) { return uint64(k.position) >= p.Offset, nil }
 
-func (k *task) Send(topic string, h streamformat.Header, snapshot *Place) {
+func (k *task) Send(topic string, h streamformat.Header, snapshot *sourcedb.Place) {
 	k.unsent = append(k.unsent, record{topic, k.position, &h, k.definitionOf(topic), snapshot})
 }
 
@@ -357,7 +361,7 @@ func (r *reader) read(request *ReadRequest) (start Start, rows []row, err error)
 		return start, nil, Fail(SourceChanged, errors.New("the table was altered"))
 	}
 
-	seen, place := t.rows, Place{Offset: uint64(len(r.log))}
+	seen, place := t.rows, sourcedb.Place{Offset: uint64(len(r.log))}
 	if request.Range.Member == AllMembers && request.MayShare {
 		return start, nil, &Failure{Kind: Divisible}
 	}

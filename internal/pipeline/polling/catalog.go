@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source"
@@ -22,7 +23,7 @@ type catalog struct {
 	replicator *cdc.Replicator
 	engine     *source.Engine
 
-	tables     map[cdc.TableID]*polledTable
+	tables     map[sourcedb.TableID]*polledTable
 	isOutdated bool // a table may have been altered since the last read
 }
 
@@ -43,19 +44,19 @@ type polledTable struct {
 	deletesAsOf time.Time // of the last comparison, if the last poll has used the cursor; otherwise zero
 }
 
-// tableNote is the Note of a table's [cdc.Version].
+// tableNote is the Note of a table's [sourcedb.Version].
 type tableNote struct {
 	Shape   string         `json:"shape,omitempty"`
 	Misfits map[string]int `json:"misfits,omitempty"`
 }
 
-func noteOf(v cdc.Version) (n tableNote) {
+func noteOf(v sourcedb.Version) (n tableNote) {
 	_ = json.Unmarshal([]byte(v.Note), &n) // a new table has none
 	return n
 }
 
 func (t *Table) columnNames() (names []string) {
-	for _, c := range t.Encoding.Described() {
+	for _, c := range t.Encoding.Described {
 		names = append(names, c.Name)
 	}
 	return names
@@ -64,7 +65,7 @@ func (t *Table) columnNames() (names []string) {
 // shape returns a digest of the table's columns and its key.
 func (t *Table) shape() string {
 	parts := []any{strings.Join(t.Key, "\x00")}
-	for _, c := range t.Encoding.Described() {
+	for _, c := range t.Encoding.Described {
 		withoutDefault := tablestream.Schema{Schema: c.Schema.Builder().Default(nil).MustBuild()}
 		parts = append(parts, c.Name, withoutDefault, c.TypeName, c.Length, c.Scale)
 	}
@@ -83,8 +84,8 @@ func describeAs(ctx context.Context, session Session, o Object, shape string) (*
 // listing sorts the objects of a database by what a pipeline does with them.
 type listing struct {
 	captured   []Object
-	uncaptured []cdc.TableID
-	omitted    []cdc.Omission
+	uncaptured []sourcedb.TableID
+	omitted    []sourcedb.Omission
 }
 
 func (s *System) list(ctx context.Context, session Session) (l listing, _ error) {
@@ -101,7 +102,7 @@ func (s *System) list(ctx context.Context, session Session) (l listing, _ error)
 		case o.IsLeftOut || !s.Settings.Captures(o.ID):
 			l.uncaptured = append(l.uncaptured, o.ID)
 		case o.IsView && s.Settings.CompiledRules().Restricts() && !s.Settings.IsNamedByRule(o.ID):
-			l.omitted = append(l.omitted, cdc.Omission{Table: o.ID, Reason: reason})
+			l.omitted = append(l.omitted, sourcedb.Omission{Table: o.ID, Reason: reason})
 		default:
 			l.captured = append(l.captured, o)
 		}
@@ -117,7 +118,7 @@ func (c *catalog) read() (listing, error) {
 		return l, err
 	}
 
-	tables, problems := map[cdc.TableID]*polledTable{}, map[cdc.TableID]error{}
+	tables, problems := map[sourcedb.TableID]*polledTable{}, map[sourcedb.TableID]error{}
 	objects := make([]Object, len(l.captured)) // with their misfits
 	for i, o := range l.captured {
 		tables[o.ID] = c.track(o)
@@ -136,7 +137,7 @@ func (c *catalog) read() (listing, error) {
 
 	c.tables, c.isOutdated = tables, false
 	c.replicator.ShowOmissions(l.omitted)
-	c.replicator.DropUnless(func(id cdc.TableID, _ uint32) bool { return tables[id] != nil })
+	c.replicator.DropUnless(func(id sourcedb.TableID, _ uint32) bool { return tables[id] != nil })
 	for _, o := range l.captured {
 		if p, problem := tables[o.ID], problems[o.ID]; problem == nil {
 			c.define(p)
@@ -146,7 +147,7 @@ func (c *catalog) read() (listing, error) {
 	}
 	c.engine.Settle() // only now, since the tables of a merged table must change together
 
-	dropped, err := c.hashes.dropUnless(func(id cdc.TableID) bool { return tables[id] != nil })
+	dropped, err := c.hashes.dropUnless(func(id sourcedb.TableID) bool { return tables[id] != nil })
 	for _, id := range dropped {
 		showCursorProblem(c.conn.status, id, nil, progress{})
 	}
@@ -180,10 +181,10 @@ func (c *catalog) define(p *polledTable) {
 	}
 
 	note, _ := json.Marshal(tableNote{p.shape, p.Misfits}) // texts and numbers always can be
-	v := cdc.Version{ID: p.ID, Table: p.opened.Encoding, Key: p.opened.Key}
+	v := sourcedb.Version{ID: p.ID, Table: p.opened.Encoding, Key: p.opened.Key}
 	v.Note, v.IsGuessed, v.IsRewritten = string(note), true, before.Shape != p.shape
 	for _, name := range p.opened.columnNames() {
-		v.Columns = append(v.Columns, cdc.ColumnVersion{ID: name, Name: name})
+		v.Columns = append(v.Columns, sourcedb.ColumnVersion{ID: name, Name: name})
 	}
 
 	c.replicator.Define(v)
@@ -194,16 +195,16 @@ func (c *catalog) define(p *polledTable) {
 func (c *catalog) pause(p *polledTable, cause error) {
 	known, _ := c.replicator.Known(p.ID, 0)
 	problem := fmt.Sprintf("table %s can't be read: %.1000s", p.ID, withRemedy(cause))
-	c.replicator.Define(cdc.Version{ID: p.ID, Note: known.Note, Problem: problem, Statement: statementOf(cause)})
+	c.replicator.Define(sourcedb.Version{ID: p.ID, Note: known.Note, Problem: problem, Statement: statementOf(cause)})
 }
 
 // storeName returns the name of a table in the store.
-func storeName(id cdc.TableID) string { return id.Namespace + "\x00" + id.Name }
+func storeName(id sourcedb.TableID) string { return id.Namespace + "\x00" + id.Name }
 
 // DefineForPlan implements [cdc.Planner].
-func (t *task) DefineForPlan(ctx context.Context) (cdc.Inventory, error) {
+func (t *task) DefineForPlan(ctx context.Context) (sourcedb.Inventory, error) {
 	l, err := t.catalog.read()
-	inventory := cdc.Inventory{Sizes: map[cdc.TableID]tablescan.Size{}, Uncaptured: l.uncaptured, Domain: t.Domain}
+	inventory := sourcedb.Inventory{Sizes: map[sourcedb.TableID]tablescan.Size{}, Uncaptured: l.uncaptured, Domain: t.Domain}
 	for id, p := range t.catalog.tables {
 		if inventory.Sizes[id] = p.size; p.size.Rows <= 0 {
 			inventory.Sizes[id] = tablescan.Size{Rows: -1, Bytes: -1}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/keyhash"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
@@ -32,7 +32,7 @@ var errRepeatedKey = errors.New("two of its rows have the same key")
 type comparison struct {
 	*hasher
 	task *task
-	id   cdc.TableID
+	id   sourcedb.TableID
 	pass *keyhash.Pass
 
 	deferred     spool // the rows that follow the deletes, see similarkeys.go
@@ -115,7 +115,7 @@ func (c *comparison) readByCursor(ctx context.Context, r *reader, cursor *cursor
 		lowest, next.LookedBackAt = cursor.lookBack(last.Mark, last.completeAsOf()), rounds.beganAt
 	}
 
-	if err := r.readFrom(ctx, cursor, lowest, func(_ *cdc.Table, row *cdc.Row) error { return c.add(ctx, row) }); err != nil {
+	if err := r.readFrom(ctx, cursor, lowest, func(_ *sourcedb.Table, row *sourcedb.Row) error { return c.add(ctx, row) }); err != nil {
 		return err
 	}
 	return c.send(ctx)
@@ -129,7 +129,7 @@ func (c *comparison) readAll(ctx context.Context, r *reader, cursor *cursorColum
 	}
 
 	c.pass.Defers = c.hasTextInKey()
-	if err := r.readAll(ctx, func(_ *cdc.Table, row *cdc.Row) error { return c.add(ctx, row) }); err != nil {
+	if err := r.readAll(ctx, func(_ *sourcedb.Table, row *sourcedb.Row) error { return c.add(ctx, row) }); err != nil {
 		return err
 	}
 	if err := c.finish(ctx, last); err != nil {
@@ -146,7 +146,7 @@ func (c *comparison) readAll(ctx context.Context, r *reader, cursor *cursorColum
 	return nil
 }
 
-func (c *comparison) add(ctx context.Context, row *cdc.Row) error {
+func (c *comparison) add(ctx context.Context, row *sourcedb.Row) error {
 	if err := c.keepAlive(ctx); err != nil {
 		return err
 	}

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
 )
 
 // cursorOf returns the cursor of the first rule that matches a table.
-func (s *System) cursorOf(id cdc.TableID) pollspec.Cursor {
+func (s *System) cursorOf(id sourcedb.TableID) pollspec.Cursor {
 	for _, c := range s.spec.Cursors {
 		if tablestream.Matches(c.Match, nameOf(id)) {
 			return c

@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/spec/pollspec"
@@ -53,7 +54,7 @@ func (t *Table) cursorColumn(c pollspec.Cursor) *cursorColumn {
 	}
 
 	index := slices.Index(t.columnNames(), name)
-	schema := t.Encoding.Described()[index].Schema
+	schema := t.Encoding.Described[index].Schema
 	return &cursorColumn{
 		scan:    scan,
 		name:    name,
@@ -181,7 +182,7 @@ type cursorAudit struct {
 	found, missed int
 }
 
-func (a *cursorAudit) add(row *cdc.Row) {
+func (a *cursorAudit) add(row *sourcedb.Row) {
 	c := a.cursor
 	in := connectapi.NewReader(row.Value(c.index))
 	if value := in.Value(c.schema); value.IsNull() || c.isBelow(string(tablescan.AppendValue(nil, c.typ, value)), a.lowest) {
@@ -192,7 +193,7 @@ func (a *cursorAudit) add(row *cdc.Row) {
 }
 
 // showCursorProblem sets or clears the condition of a table's cursor, which may be nil. It names no value, since that may be masked.
-func showCursorProblem(status *cdc.Status, id cdc.TableID, c *cursorColumn, p progress) {
+func showCursorProblem(status *cdc.Status, id sourcedb.TableID, c *cursorColumn, p progress) {
 	subject := connectapi.Subject{Table: id.String()}
 
 	var problem string

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
@@ -18,16 +18,16 @@ func (s *System) mayPass(p *polledTable, err error) bool {
 	if misfit, ok := errors.AsType[*MisfitError](err); ok {
 		return p.widen(misfit.Columns)
 	}
-	if errors.Is(err, tableread.ErrBusy) || errors.Is(err, tableread.ErrYielded) {
+	if errors.Is(err, sourcedb.ErrBusy) || errors.Is(err, tableread.ErrYielded) {
 		return true
 	}
 	p.failures++
-	return s.classify(err) != cdc.Fatal && p.failures <= maxFailures
+	return s.classify(err) != sourcedb.Fatal && p.failures <= maxFailures
 }
 
-func (s *System) classify(err error) cdc.Failure {
+func (s *System) classify(err error) sourcedb.Failure {
 	if errors.Is(err, tablescan.ErrChanged) {
-		return cdc.Outdated
+		return sourcedb.Outdated
 	}
 	return s.Classify(err)
 }
@@ -47,7 +47,7 @@ func (p *polledTable) widen(columns []string) bool {
 
 // statementOf returns what a user can run about an error, or "".
 func statementOf(err error) string {
-	if failed, ok := errors.AsType[*cdc.RangeError](err); ok {
+	if failed, ok := errors.AsType[*sourcedb.RangeError](err); ok {
 		return failed.Statement
 	}
 	return ""

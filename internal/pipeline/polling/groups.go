@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // groupSession is a [Session] that saves round trips when it works on many tables.
@@ -14,8 +14,8 @@ type groupSession interface {
 	// within the loop. The loop goes on if the session breaks or is closed.
 	DescribeAhead(ctx context.Context, objects []Object) iter.Seq2[int, Object]
 
-	// FetchTables is like [cdc.GroupReader.ReadGroup] for the scans of tables that Describe has returned. Some may be nil.
-	FetchTables(ctx context.Context, scans []cdc.Scan) ([]cdc.Scan, error)
+	// FetchTables is like [sourcedb.GroupReader.ReadGroup] for the scans of tables that Describe has returned. Some may be nil.
+	FetchTables(ctx context.Context, scans []sourcedb.Scan) ([]sourcedb.Scan, error)
 }
 
 // eachToDescribe yields the objects for a loop that describes them.
@@ -26,8 +26,8 @@ func eachToDescribe(ctx context.Context, session Session, objects []Object) iter
 	return slices.All(objects)
 }
 
-// ReadGroup implements [cdc.GroupReader] for a copy. It leaves out views and queries, whose sizes are unknown.
-func (s *rangeSession) ReadGroup(ctx context.Context, tables []cdc.RangeTable, _ []bool) (_ []cdc.Scan, none cdc.Place, _ error) {
+// ReadGroup implements [sourcedb.GroupReader] for a copy. It leaves out views and queries, whose sizes are unknown.
+func (s *rangeSession) ReadGroup(ctx context.Context, tables []sourcedb.RangeTable, _ []bool) (_ []sourcedb.Scan, none sourcedb.Place, _ error) {
 	if !s.system.isCopy() {
 		return nil, none, nil
 	}
@@ -44,7 +44,7 @@ func (s *rangeSession) ReadGroup(ctx context.Context, tables []cdc.RangeTable, _
 		return nil, none, nil
 	}
 
-	scans := make([]cdc.Scan, len(tables))
+	scans := make([]sourcedb.Scan, len(tables))
 	for i, o := range session.DescribeAhead(ctx, objects) {
 		if o.IsView || o.SQL != "" || tables[i].IsJoined {
 			continue

@@ -4,10 +4,9 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/keyhash"
 	"github.com/penstockio/penstock/internal/pipeline/source"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
@@ -66,8 +65,8 @@ func newHasher(feed *source.Feed) *hasher {
 }
 
 // take hashes a row, and reports whether it has an entry in the store.
-func (h *hasher) take(row *cdc.Row) (bool, error) {
-	if isSent, err := h.feed.Project((*rules.Row)(row), &h.row, &h.key); !isSent || err != nil {
+func (h *hasher) take(row *sourcedb.Row) (bool, error) {
+	if isSent, err := h.feed.Project(row, &h.row, &h.key); !isSent || err != nil {
 		return false, err
 	}
 

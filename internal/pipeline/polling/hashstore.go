@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/keyhash"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source"
@@ -37,14 +37,14 @@ func (s *hashStore) open(prefix string, log *slog.Logger) (err error) {
 func (s *hashStore) noteSent() { s.position = s.store.Position() }
 
 // dropUnless removes the hashes of the tables that are gone, and returns those tables.
-func (s *hashStore) dropUnless(exists func(cdc.TableID) bool) (dropped []cdc.TableID, _ error) {
+func (s *hashStore) dropUnless(exists func(sourcedb.TableID) bool) (dropped []sourcedb.TableID, _ error) {
 	if s.store == nil {
 		return nil, nil
 	}
 
 	for _, name := range s.store.Tables() {
 		namespace, own, _ := strings.Cut(name, "\x00")
-		if id := (cdc.TableID{Namespace: namespace, Name: own}); !exists(id) {
+		if id := (sourcedb.TableID{Namespace: namespace, Name: own}); !exists(id) {
 			dropped = append(dropped, id)
 			if err := s.store.Drop(name); err != nil {
 				return dropped, ofStore(err)
@@ -63,7 +63,7 @@ func (s *hashStore) advance() error {
 	return nil
 }
 
-func (s *hashStore) progressOf(id cdc.TableID) (p progress) {
+func (s *hashStore) progressOf(id sourcedb.TableID) (p progress) {
 	_ = json.Unmarshal(s.store.Note(storeName(id)), &p) // without a note, the table is resynced
 	return p
 }

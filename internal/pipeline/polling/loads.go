@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/keyhash"
 	"github.com/penstockio/penstock/internal/pipeline/load"
@@ -56,7 +56,7 @@ func storedLoad(l source.PolledLoad) keyhash.Load {
 }
 
 // settleLoads takes the loads into account that have ended since a table's last poll.
-func (t *task) settleLoads(id cdc.TableID, pass *keyhash.Pass) error {
+func (t *task) settleLoads(id sourcedb.TableID, pass *keyhash.Pass) error {
 	if err := pass.Index(t.conn.ctx); err != nil {
 		return cmp.Or(t.conn.ctx.Err(), ofStore(err))
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/spec/copies"
 )
@@ -61,7 +62,7 @@ func (s *System) connectReader(ctx context.Context, status *cdc.Status, snapshot
 
 	pool, isOpen := pools.Load(snapshot)
 	if !isOpen {
-		return nil, &cdc.RangeError{Err: errors.New("the copy has lost its snapshot. Run the copy again")}
+		return nil, &sourcedb.RangeError{Err: errors.New("the copy has lost its snapshot. Run the copy again")}
 	}
 	return pool.(Pool).Borrow(ctx, status)
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // rangeDetails is what the readers of a load need to know about a table.
@@ -15,10 +16,10 @@ type rangeDetails struct {
 	Snapshot string `json:"snapshot,omitempty"`
 }
 
-// DescribeRanges implements [cdc.RangeStream].
-func (t *task) DescribeRanges(id cdc.TableID, _ uint32) (json.RawMessage, error) {
+// DescribeRanges implements [sourcedb.RangeStream].
+func (t *task) DescribeRanges(id sourcedb.TableID, _ uint32) (json.RawMessage, error) {
 	if t.catalog.tables[id] == nil {
-		return nil, cdc.ErrNotReady
+		return nil, sourcedb.ErrNotReady
 	}
 	if err := t.markBeforeLoad(t.catalog.tables[id]); err != nil {
 		return nil, err
@@ -26,10 +27,10 @@ func (t *task) DescribeRanges(id cdc.TableID, _ uint32) (json.RawMessage, error)
 	return json.Marshal(rangeDetails{t.catalog.tables[id].Object, t.conn.snapshot})
 }
 
-// HasPassed implements [cdc.RangeStream]. Without a log, the task can learn no more about a table than its readers.
-func (*task) HasPassed(cdc.Place) bool { return true }
+// HasPassed implements [sourcedb.RangeStream]. Without a log, the task can learn no more about a table than its readers.
+func (*task) HasPassed(sourcedb.Place) bool { return true }
 
-// misfitDetail is the Detail of a [cdc.RangeError].
+// misfitDetail is the Detail of a [sourcedb.RangeError].
 type misfitDetail struct {
 	Object  Object   `json:"object"`
 	Columns []string `json:"columns"`
@@ -38,10 +39,10 @@ type misfitDetail struct {
 // ForRanges returns the error as a scan has to return it, so that it reaches the task from the process of a range's reader.
 func (e *MisfitError) ForRanges(o Object) error {
 	detail, _ := json.Marshal(misfitDetail{Object{ID: o.ID, Misfits: o.Misfits}, e.Columns}) // texts and numbers always can be
-	return &cdc.RangeError{Err: e, Detail: detail}
+	return &sourcedb.RangeError{Err: e, Detail: detail}
 }
 
-// NoteRangeError implements [cdc.RangeStream].
+// NoteRangeError implements [sourcedb.RangeStream].
 func (t *task) NoteRangeError(detail []byte) bool {
 	var d misfitDetail
 	if json.Unmarshal(detail, &d) != nil || t.catalog.tables[d.Object.ID] == nil {
@@ -57,21 +58,21 @@ func (t *task) NoteRangeError(detail []byte) bool {
 	return p.widen(d.Columns)
 }
 
-// rangeSession is the [cdc.RangeSession]. It connects when it learns whether there is a snapshot.
+// rangeSession is the [sourcedb.RangeSession]. It connects when it learns whether there is a snapshot.
 type rangeSession struct {
 	system  *System
 	ctx     context.Context
 	status  *cdc.Status
 	session Session
-	place   cdc.Place
+	place   sourcedb.Place
 }
 
-func (s *System) openRanges(ctx context.Context, status *cdc.Status) (cdc.RangeSession, error) {
+func (s *System) openRanges(ctx context.Context, status *cdc.Status) (sourcedb.RangeSession, error) {
 	return &rangeSession{system: s, ctx: ctx, status: status}, nil
 }
 
 // connectFor opens the session unless it is open, and returns the object of a table.
-func (s *rangeSession) connectFor(t cdc.RangeTable) (none Object, _ error) {
+func (s *rangeSession) connectFor(t sourcedb.RangeTable) (none Object, _ error) {
 	var d rangeDetails
 	if err := json.Unmarshal(t.Details, &d); err != nil {
 		return none, fmt.Errorf("reading the description of table %s: %w", t.ID, err)
@@ -86,7 +87,7 @@ func (s *rangeSession) connectFor(t cdc.RangeTable) (none Object, _ error) {
 	return d.Object, nil
 }
 
-func (s *rangeSession) Open(ctx context.Context, t cdc.RangeTable) (none cdc.RangeScan, _ error) {
+func (s *rangeSession) Open(ctx context.Context, t sourcedb.RangeTable) (none sourcedb.RangeScan, _ error) {
 	o, err := s.connectFor(t)
 	if err != nil {
 		return none, err
@@ -99,20 +100,20 @@ func (s *rangeSession) Open(ctx context.Context, t cdc.RangeTable) (none cdc.Ran
 	return opened.RangeScan, nil
 }
 
-func (s *rangeSession) Begin(ctx context.Context, scan cdc.RangeScan) (cdc.Place, error) {
+func (s *rangeSession) Begin(ctx context.Context, scan sourcedb.RangeScan) (sourcedb.Place, error) {
 	return s.place, s.session.Begin(ctx, scan.Scan)
 }
 
-func (s *rangeSession) BeginExact(ctx context.Context, opened []cdc.RangeScan) (cdc.Place, error) {
-	var scans []cdc.Scan
+func (s *rangeSession) BeginExact(ctx context.Context, opened []sourcedb.RangeScan) (sourcedb.Place, error) {
+	var scans []sourcedb.Scan
 	for _, o := range opened {
 		scans = append(scans, o.Scan)
 	}
 	return s.place, s.session.Begin(ctx, scans...)
 }
 
-func (s *rangeSession) End() error                     { return s.session.End() }
-func (s *rangeSession) Classify(err error) cdc.Failure { return s.system.Classify(err) }
+func (s *rangeSession) End() error                          { return s.session.End() }
+func (s *rangeSession) Classify(err error) sourcedb.Failure { return s.system.Classify(err) }
 
 func (s *rangeSession) Close() {
 	if s.session != nil {

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
-type emitFunc = func(*cdc.Table, *cdc.Row) error
+type emitFunc = func(*sourcedb.Table, *sourcedb.Row) error
 
 // reader reads a table in short transactions, which give way to ALTER TABLE.
 type reader struct {
@@ -29,7 +30,7 @@ func (r *reader) inTransaction(ctx context.Context, read func(context.Context) e
 		return err
 	}
 
-	watcher, _ := r.table.Scan.(tableread.LockWatcher)
+	watcher, _ := r.table.Scan.(sourcedb.LockWatcher)
 	err := tableread.Yielding(ctx, watcher, func(ctx context.Context, hasLock func()) error {
 		hasLock()
 		return read(ctx)
@@ -44,7 +45,7 @@ func (r *reader) inTransaction(ctx context.Context, read func(context.Context) e
 func (r *reader) readPaced(ctx context.Context, emit emitFunc, read func(context.Context, emitFunc) error) error {
 	pausesAfterwards, unpaced := r.pace.RowsPerSecond > 0 && blockingOf(ctx, r.session) != "", 0
 	err := r.inTransaction(ctx, func(ctx context.Context) error {
-		return read(ctx, func(t *cdc.Table, row *cdc.Row) error {
+		return read(ctx, func(t *sourcedb.Table, row *sourcedb.Row) error {
 			if pausesAfterwards {
 				unpaced++
 			} else {
@@ -63,9 +64,9 @@ func (r *reader) readPaced(ctx context.Context, emit emitFunc, read func(context
 // readAll reads one range after another.
 func (r *reader) readAll(ctx context.Context, emit emitFunc) (err error) {
 	rows := min(r.table.Rows, cmp.Or(r.pace.RowsPerSecond, r.table.Rows))
-	bounds := tableread.BoundFinder{Scan: boundScan{scan: r.table.Scan}, ChunkRows: rows, HasIntegerKey: r.table.HasIntegerKey}
+	bounds := tableread.BoundFinder{Scan: r.table.Scan, ChunkRows: rows, HasIntegerKey: r.table.HasIntegerKey}
 
-	for c := (cdc.Chunk{}); ; c.After = c.Last {
+	for c := (sourcedb.Chunk{}); ; c.After = c.Last {
 		if c.Last, err = bounds.Next(c.After); err != nil {
 			return err
 		}
@@ -74,16 +75,6 @@ func (r *reader) readAll(ctx context.Context, emit emitFunc) (err error) {
 			return err
 		}
 	}
-}
-
-// boundScan is the part of a [tableread.Scan] that finds bounds.
-type boundScan struct {
-	tableread.Scan
-	scan cdc.Scan
-}
-
-func (s boundScan) NextBound(after []string, rows int) ([]string, error) {
-	return s.scan.NextBound(cdc.Chunk{After: after}, rows)
 }
 
 // cursorMark is how far a cursor had got before a read. It is zero if the table has no cursor, or no value in it.
@@ -130,8 +121,8 @@ func (r *reader) readFrom(ctx context.Context, c *cursorColumn, lowest string, e
 	return r.readPaced(ctx, emit, func(ctx context.Context, emit emitFunc) error { return c.scan.ReadFrom(ctx, c.name, lowest, emit) })
 }
 
-// PrepareRead implements [cdc.TableReader]. The function reads the whole table, and the engine picks the rows that it needs.
-func (t *task) PrepareRead(r cdc.TableRead) (cdc.ReadFunc, error) {
+// PrepareRead implements [sourcedb.TableReader]. The function reads the whole table, and the engine picks the rows that it needs.
+func (t *task) PrepareRead(r sourcedb.TableRead) (sourcedb.ReadFunc, error) {
 	p := t.catalog.tables[r.Table]
 	if p == nil {
 		return nil, tablescan.ErrChanged

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
-	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -26,25 +26,25 @@ type rounds struct {
 	currentAsOf time.Time     // when the last complete round began
 	readTime    time.Duration // of the tables since the last round began
 
-	unread    []cdc.TableID
-	postponed []cdc.TableID // I4
-	obstacle  string        // of the last of those
+	unread    []sourcedb.TableID
+	postponed []sourcedb.TableID // I4
+	obstacle  string             // of the last of those
 	retryAt   time.Time
 }
 
-func (r *rounds) begin(tables []cdc.TableID, now time.Time) {
+func (r *rounds) begin(tables []sourcedb.TableID, now time.Time) {
 	r.begun, r.beganAt, r.readTime = r.begun+1, now, 0
 	r.unread, r.postponed = tables, nil
 }
 
 // add has a table read, unless it is still to be read anyway.
-func (r *rounds) add(id cdc.TableID) {
+func (r *rounds) add(id sourcedb.TableID) {
 	if !slices.Contains(r.unread, id) && !slices.Contains(r.postponed, id) {
 		r.unread = append(r.unread, id)
 	}
 }
 
-func (r *rounds) postpone(id cdc.TableID, cause error) {
+func (r *rounds) postpone(id sourcedb.TableID, cause error) {
 	r.postponed, r.retryAt = append(r.postponed, id), time.Now().Add(retryPause)
 	r.obstacle = fmt.Sprintf("the round waits for table %s: %.300s", id, cause)
 }
@@ -55,7 +55,7 @@ func (r *rounds) completeIfRead() {
 	}
 }
 
-// FindEnd implements [cdc.EndFinder]. It has a round begin as soon as possible.
+// FindEnd implements [sourcedb.EndFinder]. It has a round begin as soon as possible.
 func (t *task) FindEnd() (func() (bool, error), error) {
 	wanted := t.rounds.begun + 1
 	if t.isCopy() {
@@ -133,13 +133,13 @@ func (t *task) beginRound() error {
 		}
 	}
 
-	byName := func(a, b cdc.TableID) int { return strings.Compare(a.String(), b.String()) }
+	byName := func(a, b sourcedb.TableID) int { return strings.Compare(a.String(), b.String()) }
 	t.rounds.begin(slices.SortedFunc(maps.Keys(t.catalog.tables), byName), now)
 	return nil
 }
 
 // visit polls a table. It only returns the errors that concern all tables.
-func (t *task) visit(ctx context.Context, id cdc.TableID) error {
+func (t *task) visit(ctx context.Context, id sourcedb.TableID) error {
 	p, feed := t.catalog.tables[id], t.engine.FeedOf(nameOf(id))
 	if _, isKnown := t.replicator.Known(id, 0); p != nil && !isKnown {
 		t.postpone(id, errors.New("it is locked, or is being altered"))
@@ -192,8 +192,8 @@ func (t *task) visitNext(ctx context.Context) error {
 	return nil
 }
 
-func (t *task) postpone(id cdc.TableID, cause error) {
+func (t *task) postpone(id sourcedb.TableID, cause error) {
 	t.rounds.postpone(id, cause)
-	t.catalog.isOutdated = t.catalog.isOutdated || !errors.Is(cause, tableread.ErrBusy)
+	t.catalog.isOutdated = t.catalog.isOutdated || !errors.Is(cause, sourcedb.ErrBusy)
 	t.driver.Status().Warn(cdc.Warning{Subject: id.String(), Message: "a table can't be polled now, and is tried again"}, "error", cause)
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
 
 // Session is a connection to a database. Its methods, and those of its tables, are never called at the same time.
 //
-// Its errors mean the same as those of a [cdc.RangeSession]. A read may also return a [MisfitError]. A session that is also a
+// Its errors mean the same as those of a [sourcedb.RangeSession]. A read may also return a [MisfitError]. A session that is also a
 // [StructureReader] supports the full schema.
 type Session interface {
 	// List returns all tables and views. One that is missing counts as dropped.
@@ -20,7 +20,7 @@ type Session interface {
 	Describe(ctx context.Context, o Object) (*Table, error)
 
 	// Begin begins a read-only transaction for one read of each scan, and checks that their tables still have their definitions.
-	Begin(ctx context.Context, scans ...cdc.Scan) error
+	Begin(ctx context.Context, scans ...sourcedb.Scan) error
 	End() error
 
 	// Freeze makes all later reads see one snapshot. That is a new one, unless shared is what Freeze has returned in another
@@ -32,7 +32,7 @@ type Session interface {
 
 // StructureReader is a [Session] that can describe the full schema. It is only asked about tables that List has returned.
 type StructureReader interface {
-	Structures() cdc.StructureReader
+	Structures() sourcedb.StructureReader
 }
 
 // Identifier is a [Session] whose database could also be a target. A copy refuses to replace tables there.
@@ -56,13 +56,13 @@ func blockingOf(ctx context.Context, s Session) string {
 
 // Object is a table, a view or a query.
 type Object struct {
-	ID     cdc.TableID
+	ID     sourcedb.TableID
 	Number uint32 // for the session's own use; it is also passed to a StructureReader
 	IsView bool
 	SQL    string // of a query
 
 	IsLeftOut      bool // the configuration does not capture it
-	NeedsOriginals bool // see [cdc.TableRead]
+	NeedsOriginals bool // see [sourcedb.TableRead]
 
 	// Misfits counts how often a [MisfitError] has named each column.
 	Misfits map[string]int
@@ -70,9 +70,9 @@ type Object struct {
 
 // Table is an object that is open in a session.
 type Table struct {
-	cdc.RangeScan // its Scan may be a CursorScan
+	sourcedb.RangeScan // its Scan may be a CursorScan
 
-	Encoding *cdc.Table
+	Encoding *sourcedb.Table
 	Key      []string
 	Size     tablescan.Size
 
@@ -80,14 +80,14 @@ type Table struct {
 	Structure string
 }
 
-// CursorScan is a [cdc.Scan] that can find rows by a column whose values grow.
+// CursorScan is a [sourcedb.Scan] that can find rows by a column whose values grow.
 type CursorScan interface {
 	// Highest returns the text of the column's highest value, or "" if it has none. It should ignore times in the future.
 	// It is called within a transaction.
 	Highest(ctx context.Context, column string) (string, error)
 
 	// ReadFrom is like Read for the rows whose column has at least some value.
-	ReadFrom(ctx context.Context, column, lowest string, emit func(*cdc.Table, *cdc.Row) error) error
+	ReadFrom(ctx context.Context, column, lowest string, emit func(*sourcedb.Table, *sourcedb.Row) error) error
 
 	// IsIndexed reports whether an index begins with the column.
 	IsIndexed(ctx context.Context, column string) (bool, error)

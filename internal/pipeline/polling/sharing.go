@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
-// PrepareSnapshot implements [cdc.SnapshotSharer]. All readers of a copy have its snapshot already.
-func (t *task) PrepareSnapshot([]uint32) cdc.ShareFunc {
+// PrepareSnapshot implements [sourcedb.SnapshotSharer]. All readers of a copy have its snapshot already.
+func (t *task) PrepareSnapshot([]uint32) sourcedb.ShareFunc {
 	snapshot, place := t.conn.snapshot, t.Place()
-	return func(context.Context) (string, cdc.Place, error) {
+	return func(context.Context) (string, sourcedb.Place, error) {
 		if snapshot == "" {
 			return "", place, errors.New("its readers have no common snapshot")
 		}
@@ -18,7 +18,7 @@ func (t *task) PrepareSnapshot([]uint32) cdc.ShareFunc {
 	}
 }
 
-// BeginIn implements [cdc.SnapshotImporter].
-func (s *rangeSession) BeginIn(ctx context.Context, _ string, scan cdc.RangeScan) error {
+// BeginIn implements [sourcedb.SnapshotImporter].
+func (s *rangeSession) BeginIn(ctx context.Context, _ string, scan sourcedb.RangeScan) error {
 	return s.session.Begin(ctx, scan.Scan)
 }

@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/keyhash"
@@ -21,11 +22,11 @@ type System struct {
 
 	// Connect opens a session, which stops its work when ctx ends. It may be called concurrently.
 	Connect  func(ctx context.Context, status *cdc.Status) (Session, error)
-	Classify func(error) cdc.Failure
+	Classify func(error) sourcedb.Failure
 
 	Name, Address string       // for the status
 	Namespace     string       // of the tables that queries become; empty: there can be no queries
-	Dialect       string       // see [cdc.DialectNamer]
+	Dialect       string       // see [sourcedb.DialectNamer]
 	Domain        table.Domain // of its values
 	Counters      []string     // see [cdc.Options]
 
@@ -64,7 +65,7 @@ func (s *System) configure(spec string) (err error) {
 func (s *System) queries() (all []Object) {
 	for _, name := range slices.Sorted(maps.Keys(s.spec.Queries)) {
 		text := pollspec.TrimQuery(s.spec.Queries[name].SQL, s.syntax())
-		all = append(all, Object{ID: cdc.TableID{Namespace: s.Namespace, Name: name}, IsView: true, SQL: text})
+		all = append(all, Object{ID: sourcedb.TableID{Namespace: s.Namespace, Name: name}, IsView: true, SQL: text})
 	}
 	return all
 }
@@ -85,12 +86,12 @@ func (s *System) hasFullSchema() bool {
 	return s.Settings.Raw[streamspec.SchemaKey] == streamspec.FullSchema
 }
 
-func nameOf(id cdc.TableID) tablestream.Name {
+func nameOf(id sourcedb.TableID) tablestream.Name {
 	return tablestream.Name{Namespace: id.Namespace, Table: id.Name}
 }
 
-func idOf(name tablestream.Name) cdc.TableID {
-	return cdc.TableID{Namespace: name.Namespace, Name: name.Table}
+func idOf(name tablestream.Name) sourcedb.TableID {
+	return sourcedb.TableID{Namespace: name.Namespace, Name: name.Table}
 }
 
 // start starts the source's task.

@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/keyhash"
@@ -112,30 +113,30 @@ func (t *task) Connect(ctx context.Context) error {
 	return t.conn.connect(ctx)
 }
 
-func (t *task) Disconnect()                    { t.conn.disconnect() }
-func (t *task) Classify(err error) cdc.Failure { return t.classify(err) }
-func (t *task) Dialect() string                { return t.System.Dialect }
-func (t *task) Place() cdc.Place {
-	return cdc.Place{Log: t.hashes.position.ID, Offset: uint64(t.hashes.position.Sequence)}
+func (t *task) Disconnect()                         { t.conn.disconnect() }
+func (t *task) Classify(err error) sourcedb.Failure { return t.classify(err) }
+func (t *task) Dialect() string                     { return t.System.Dialect }
+func (t *task) Place() sourcedb.Place {
+	return sourcedb.Place{Log: t.hashes.position.ID, Offset: uint64(t.hashes.position.Sequence)}
 }
 
 func (t *task) Position() string {
 	return "the round of " + t.rounds.currentAsOf.UTC().Format(time.RFC3339)
 }
 
-func (t *task) Tables() ([]cdc.TableID, error) {
+func (t *task) Tables() ([]sourcedb.TableID, error) {
 	return slices.Collect(maps.Keys(t.catalog.tables)), nil
 }
-func (t *task) SnapshotSource(cdc.TableID, string) []byte { return nil }
+func (t *task) SnapshotSource(sourcedb.TableID, string) []byte { return nil }
 
-func (t *task) EstimateRows(id cdc.TableID) (int64, error) {
+func (t *task) EstimateRows(id sourcedb.TableID) (int64, error) {
 	if p := t.catalog.tables[id]; p != nil {
 		return max(p.size.Rows, 0), nil
 	}
 	return 0, nil
 }
 
-func (t *task) EstimateSize(id cdc.TableID) (tablescan.Size, error) {
+func (t *task) EstimateSize(id sourcedb.TableID) (tablescan.Size, error) {
 	if p := t.catalog.tables[id]; p != nil {
 		return p.size, nil
 	}

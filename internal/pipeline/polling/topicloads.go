@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source"
@@ -68,7 +69,7 @@ func (t *task) storeJobs(ctx context.Context) error {
 	return nil
 }
 
-// tableLoad is the [cdc.Scan] of a load that passes through the task. The driver sees a single chunk, so it never resumes one.
+// tableLoad is the [sourcedb.Scan] of a load that passes through the task. The driver sees a single chunk, so it never resumes one.
 type tableLoad struct {
 	task     *task
 	table    *polledTable
@@ -76,9 +77,9 @@ type tableLoad struct {
 	isForAll bool // all targets get the rows
 }
 
-func (*tableLoad) NextBound(cdc.Chunk, int) (cdc.Bound, error) { return nil, nil }
+func (*tableLoad) NextBound(sourcedb.Chunk, int) (sourcedb.Bound, error) { return nil, nil }
 
-func (l *tableLoad) Read(ctx context.Context, _ cdc.Chunk, emit emitFunc) error {
+func (l *tableLoad) Read(ctx context.Context, _ sourcedb.Chunk, emit emitFunc) error {
 	t := l.task
 	if l.table == nil || l.feed == nil || t.conn.session == nil {
 		return cdc.ErrTableGone
@@ -94,7 +95,7 @@ func (l *tableLoad) Read(ctx context.Context, _ cdc.Chunk, emit emitFunc) error 
 	}
 
 	// The driver begins again after ErrChanged. All other tables wait meanwhile, so a table that stays locked has to fail (I4).
-	if errors.Is(cause, tableread.ErrBusy) {
+	if errors.Is(cause, sourcedb.ErrBusy) {
 		l.table.failures++
 	}
 	if t.mayPass(l.table, cause) && l.table.failures <= maxFailures {
@@ -138,7 +139,7 @@ func (l *tableLoad) read(ctx context.Context, emit emitFunc) error {
 // readHashed reads the table as a single range. The hashes may follow their rows, since the load is never resumed.
 func (l *tableLoad) readHashed(ctx context.Context, r *reader, whole source.PolledLoad, emit emitFunc) error {
 	h, batch := newHasher(l.feed), load.Hashes{Table: whole.Table, Generation: whole.Generation, Targets: whole.Targets}
-	err := r.readAll(ctx, func(t *cdc.Table, row *cdc.Row) error {
+	err := r.readAll(ctx, func(t *sourcedb.Table, row *sourcedb.Row) error {
 		hasEntry, err := h.take(row)
 		if hasEntry {
 			batch.Entries = tableread.AppendEntry(batch.Entries, h.storedKey, h.hash)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"hash/fnv"
 
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 )
@@ -52,10 +52,10 @@ func (e *Engine) findOpenWrites(ctx context.Context) (found cutovers.Activity, e
 		return found, err
 	}
 
-	var written []tablestream.Name
+	var written []sourcedb.TableID
 	written, found.OpenTransaction, err = e.db.FindOpenWrites(ctx)
-	for _, name := range written {
-		if t := e.Tables.find(name, 0); t != nil && t.stream != nil {
+	for _, id := range written {
+		if t := e.Tables.find(id.TableName(), 0); t != nil && t.stream != nil {
 			found.Activity.OpenTable = t.Name
 			break
 		}

@@ -12,7 +12,7 @@ import (
 // after the task has connected, and on request. A request may be for some tables only.
 type Barriers struct {
 	outbox *outbox.Outbox
-	jobs   JobQueue
+	jobs   jobQueue
 	state  *taskState
 
 	streams    *Streams
@@ -64,7 +64,7 @@ func (b *Barriers) step(ctx context.Context, log Log) (err error) {
 		return err
 	}
 
-	if !b.jobs.IsEmpty() {
+	if !b.jobs.isEmpty() {
 		return nil
 	}
 	if areReached, err := b.structures.step(log); !areReached || err != nil {

@@ -5,16 +5,14 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/cascades"
-	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
-	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -36,55 +34,53 @@ type Cascades struct {
 	columns map[*cascades.Link]*parentColumns
 }
 
-func cascadeID(name tablestream.Name) cascades.TableID {
-	return cascades.TableID{Namespace: name.Namespace, Name: name.Table}
-}
-
-func nameOf(id cascades.TableID) tablestream.Name {
-	return tablestream.Name{Namespace: id.Namespace, Table: id.Name}
-}
-
 // SetForeignKeys replaces the foreign keys whose effects the log lacks.
-func (cs *Cascades) SetForeignKeys(keys []cascades.ForeignKey) {
+func (cs *Cascades) SetForeignKeys(keys []sourcedb.ForeignKey) {
 	cs.Queue.SetForeignKeys(keys)
 	cs.columns = map[*cascades.Link]*parentColumns{}
 }
 
 // Recheck queues a verification of a whole table, in which a foreign key may have changed any row.
 func (cs *Cascades) Recheck(name tablestream.Name) {
-	cs.AddWhole(cascadeID(name), cs.NewOrigin(cs.state.Barrier))
+	cs.AddWhole(sourcedb.IDOf(name), cs.NewOrigin(cs.state.Barrier))
 }
 
 // IsParent reports whether a table is the parent of a foreign key from SetForeignKeys.
 func (cs *Cascades) IsParent(name tablestream.Name) bool {
-	return len(cs.LinksFrom(cascadeID(name))) > 0
+	return len(cs.LinksFrom(sourcedb.IDOf(name))) > 0
 }
 
 // MissChanges queues a verification of the children of a table whose changes the source could not pass on.
 // The table need not be captured. The operation is zero if it is not known.
-func (cs *Cascades) MissChanges(name tablestream.Name, operation Operation) {
-	for _, l := range cs.LinksFrom(cascadeID(name)) {
+func (cs *Cascades) MissChanges(name tablestream.Name, operation sourcedb.Operation) {
+	for _, l := range cs.LinksFrom(sourcedb.IDOf(name)) {
 		if actsOn(l, operation) {
 			cs.NoteOvertaking(l, "")
-			cs.Recheck(nameOf(l.Table))
+			cs.Recheck(l.Table.TableName())
 		}
 	}
 }
 
-func actsOn(l *cascades.Link, operation Operation) bool {
-	return operation == 0 || operation == Delete && l.ActsOnDelete || operation == Update && l.ActsOnUpdate
+func actsOn(l *cascades.Link, operation sourcedb.Operation) bool {
+	switch operation {
+	case sourcedb.Delete:
+		return l.OnDelete != sourcedb.NoEffect
+	case sourcedb.Update:
+		return l.OnUpdate != sourcedb.NoEffect
+	}
+	return operation == 0
 }
 
 // sourceOf returns the table with a name if its changes are followed, or will be after a load. Otherwise it returns nil.
-func (cs *Cascades) sourceOf(id cascades.TableID) *sourceTable {
-	if t := cs.tables.find(nameOf(id), 0); t != nil && t.stream != nil && t.stream.obstacle.cause == "" && t.projection != nil {
+func (cs *Cascades) sourceOf(id sourcedb.TableID) *sourceTable {
+	if t := cs.tables.find(id.TableName(), 0); t != nil && t.stream != nil && t.stream.obstacle.cause == "" && t.projection != nil {
 		return t
 	}
 	return nil
 }
 
 // Replicated implements [cascades.Tables].
-func (cs *Cascades) Replicated(id cascades.TableID) *cascades.Table {
+func (cs *Cascades) Replicated(id sourcedb.TableID) *cascades.Table {
 	t := cs.sourceOf(id)
 	if t == nil {
 		return nil
@@ -106,7 +102,7 @@ func (cs *Cascades) Replicated(id cascades.TableID) *cascades.Table {
 }
 
 // TopicOf implements [cascades.Tables].
-func (cs *Cascades) TopicOf(id cascades.TableID) string {
+func (cs *Cascades) TopicOf(id sourcedb.TableID) string {
 	if t := cs.sourceOf(id); t != nil && !t.stream.isSilent && !cs.RepairsOnlyDocuments {
 		return t.stream.route.Topic
 	}
@@ -125,27 +121,27 @@ func (cs *Cascades) IsLoading(topic string) bool {
 func (cs *Cascades) LoadsFor(topic string) string { return cs.scheduler.Loads.LoadsFor(topic) }
 
 // noteChange queues what a change of the log may have done to other rows. t is its table, or nil.
-func (cs *Cascades) noteChange(t *sourceTable, c *Change) {
+func (cs *Cascades) noteChange(t *sourceTable, c *sourcedb.Change) {
 	q := &cs.Queue
-	for _, l := range q.LinksFrom(cascadeID(c.Table)) {
+	for _, l := range q.LinksFrom(c.Table.ID) {
 		origin, isWatched := q.WatcherOf(l)
 		if !isWatched && !actsOn(l, c.Operation) {
 			continue
 		}
 
-		columns := cs.parentColumns(l, c.Layout)
+		columns := cs.parentColumns(l, c.Table)
 		hasValues := columns != nil && !c.IsBeforePartial && columns.areIn(c.Before) && columns.areIn(c.After)
-		keepsValues := hasValues && c.Operation == Update && c.Before != nil && columns.areEqual(c.Before, c.After)
+		keepsValues := hasValues && c.Operation == sourcedb.Update && c.Before != nil && columns.areEqual(c.Before, c.After)
 		isUpdate := false
 		switch {
 		case actsOn(l, c.Operation) && !keepsValues:
-			origin, isUpdate = q.NewOrigin(cs.state.Barrier), c.Operation == Update
+			origin, isUpdate = q.NewOrigin(cs.state.Barrier), c.Operation == sourcedb.Update
 			if hasValues && c.Before != nil {
 				q.NoteOvertaking(l, columns.valueIn(c.Before))
 			} else {
 				q.NoteOvertaking(l, "")
 			}
-		case !isWatched || c.Operation == Update && keepsValues && !t.mayReplaceValues(l, c):
+		case !isWatched || c.Operation == sourcedb.Update && keepsValues && !t.mayReplaceValues(l, c):
 			continue
 		case t == nil || !l.RefersToKey(t.Key): // the row that it replaces may have had other values
 			hasValues = false
@@ -155,7 +151,7 @@ func (cs *Cascades) noteChange(t *sourceTable, c *Change) {
 			q.AddWhole(l.Table, origin)
 			continue
 		}
-		for _, row := range []*rules.Row{c.Before, c.After} {
+		for _, row := range []*sourcedb.Row{c.Before, c.After} {
 			if row != nil {
 				q.Add(l, origin, columns.valueIn(row), isUpdate)
 			}
@@ -165,8 +161,8 @@ func (cs *Cascades) noteChange(t *sourceTable, c *Change) {
 
 // mayReplaceValues reports whether an update may replace a row in the targets that has other values for a link.
 // The table may be nil.
-func (t *sourceTable) mayReplaceValues(l *cascades.Link, c *Change) bool {
-	if t == nil || t.projection == nil || !t.fits(c.Layout) {
+func (t *sourceTable) mayReplaceValues(l *cascades.Link, c *sourcedb.Change) bool {
+	if t == nil || t.projection == nil || !t.fits(c.Table) {
 		return true
 	}
 
@@ -177,13 +173,13 @@ func (t *sourceTable) mayReplaceValues(l *cascades.Link, c *Change) bool {
 
 // parentColumns locates the referenced columns of a link in the layout of the parent's most recent change.
 type parentColumns struct {
-	version *tableread.Layout
+	version *sourcedb.Table
 	indexes []int // nil if their values can't be used
 	types   []*table.Type
 }
 
 // parentColumns returns nil unless the values of a link's parent may be used. Masked ones must not get into an offset.
-func (cs *Cascades) parentColumns(l *cascades.Link, version *tableread.Layout) *parentColumns {
+func (cs *Cascades) parentColumns(l *cascades.Link, version *sourcedb.Table) *parentColumns {
 	p := cs.columns[l]
 	if p == nil || p.version != version {
 		parent := cs.sourceOf(l.Parent)
@@ -194,7 +190,7 @@ func (cs *Cascades) parentColumns(l *cascades.Link, version *tableread.Layout) *
 		p = &parentColumns{version: version}
 		for _, column := range cs.Replicated(l.Parent).ColumnsOf(l.ParentColumns) {
 			i := parent.projection.SourceOf(column)
-			p.indexes, p.types = append(p.indexes, i), append(p.types, table.TypeOf(version.Fields[i].Schema))
+			p.indexes, p.types = append(p.indexes, i), append(p.types, table.TypeOf(version.Described[i].Schema))
 		}
 		cs.columns[l] = p
 	}
@@ -206,15 +202,15 @@ func (cs *Cascades) parentColumns(l *cascades.Link, version *tableread.Layout) *
 }
 
 // areIn reports whether a row, if there is one, has all of the columns.
-func (p *parentColumns) areIn(row *rules.Row) bool {
+func (p *parentColumns) areIn(row *sourcedb.Row) bool {
 	return row == nil || !slices.ContainsFunc(row.Unavailable, func(i int) bool { return slices.Contains(p.indexes, i) })
 }
 
-func (p *parentColumns) areEqual(a, b *rules.Row) bool {
+func (p *parentColumns) areEqual(a, b *sourcedb.Row) bool {
 	return !slices.ContainsFunc(p.indexes, func(i int) bool { return !bytes.Equal(a.Value(i), b.Value(i)) })
 }
 
-func (p *parentColumns) valueIn(row *rules.Row) tablescan.Tuple {
+func (p *parentColumns) valueIn(row *sourcedb.Row) tablescan.Tuple {
 	texts := make([][]byte, len(p.indexes))
 	for n, i := range p.indexes {
 		in := connectapi.NewReader(row.Value(i))
@@ -238,11 +234,8 @@ func (cs *Cascades) documentsMissedBy(c *cascades.Cascade) *cascades.Documents {
 			continue
 		}
 
-		isMissed := func(l *cascades.Link) bool {
-			key := documents.ForeignKey{Parent: nameOf(l.Parent), Columns: l.Columns, ParentColumns: l.ParentColumns}
-			return !d.Plan.Follows(nameOf(l.Table), key)
-		}
-		switch table := nameOf(c.Table); {
+		isMissed := func(l *cascades.Link) bool { return !d.Plan.Follows(l.ForeignKey) }
+		switch table := c.Table.TableName(); {
 		case c.IsWhole() && d.Spec.Uses(table), slices.ContainsFunc(q.LinksBelow(c), isMissed):
 			missed.Whole = append(missed.Whole, documentID(d))
 		case c.IsWhole() || !slices.ContainsFunc(q.LinksOf(c), isMissed):
@@ -256,10 +249,10 @@ func (cs *Cascades) documentsMissedBy(c *cascades.Cascade) *cascades.Documents {
 }
 
 // documentID returns the ID under which cascades to some documents are queued. Its namespace is empty, so no table has it.
-func documentID(d *joined.Document) cascades.TableID { return cascades.TableID{Name: d.Spec.Name} }
+func documentID(d *joined.Document) sourcedb.TableID { return sourcedb.TableID{Name: d.Spec.Name} }
 
 // documentWithID returns the documents that an id stands for, or nil.
-func (cs *Cascades) documentWithID(id cascades.TableID) *joined.Document {
+func (cs *Cascades) documentWithID(id sourcedb.TableID) *joined.Document {
 	if id.Namespace != "" {
 		return nil
 	}
@@ -274,7 +267,7 @@ func (cs *Cascades) repairOfDocuments(c *cascades.Cascade) *reads.Cascade {
 		return nil
 	}
 
-	ofRoot := cascades.Cascade{Table: cascadeID(d.Plan.Root().Name), Parent: c.Parent, Columns: c.Columns}
+	ofRoot := cascades.Cascade{Table: sourcedb.IDOf(d.Plan.Root().Name), Parent: c.Parent, Columns: c.Columns}
 	links, fields := cs.LinksOf(&ofRoot), d.Plan.RootFields(c.Columns)
 	if fields == nil || len(links) != 1 || !slices.Equal(links[0].Columns, c.Columns) {
 		return nil

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
@@ -28,6 +29,8 @@ type Catalog struct {
 	needs  func(tablestream.Name) bool
 	state  *taskState
 
+	sendsOriginals bool
+
 	out        *streamWriter
 	structures interface{ noteRedefined(*sourceTable) }
 	store      *tableStore
@@ -39,24 +42,6 @@ type Catalog struct {
 	copies   *copyIndex
 	serial   int64          // the highest one
 	changed  []*sourceTable // since the streams were last settled
-}
-
-// TableRef names a source table.
-type TableRef struct {
-	Name   tablestream.Name
-	Number uint32
-}
-
-// Version is a source table as it is from some place in the log on. cdc.Version explains its fields.
-type Version struct {
-	TableRef
-	Columns []rules.Column // nil if they are not known
-	Key     []string
-	Absent  []string
-	Later   rules.LaterNames
-
-	IsRewritten, IsGuessed   bool
-	Problem, Statement, Note string
 }
 
 // sourceTable is a table of the source. Its exported fields are stored.
@@ -92,7 +77,7 @@ type sourceTable struct {
 	stream     *tableStream
 	projection *rules.Projection
 	structure  tableStructure
-	checked    *tableread.Layout // the last layout that matched the columns
+	checked    *sourcedb.Table // the last layout that matched the columns
 	isChanged  bool
 	digest     string // see shardVersion; empty after a change
 
@@ -101,15 +86,17 @@ type sourceTable struct {
 	isOfOldFormat bool // it was read from a record before waitsStoreVersion
 }
 
-func (t *sourceTable) ref() TableRef { return TableRef{t.Name, t.Number} }
+func (t *sourceTable) ref() sourcedb.TableRef {
+	return sourcedb.TableRef{ID: sourcedb.IDOf(t.Name), Number: t.Number}
+}
 
 func (t *sourceTable) member() tableread.Member {
 	return tableread.Member{Table: t.Table, Number: t.Number, Note: t.Note, Projection: t.projection}
 }
 
 // fits reports whether rows with a layout are encoded as those of the table's last version.
-func (t *sourceTable) fits(l *tableread.Layout) bool {
-	if t.checked != l && l.Matches(t.Columns) {
+func (t *sourceTable) fits(l *sourcedb.Table) bool {
+	if t.checked != l && tableread.HasColumns(l, t.Columns) {
 		t.checked = l
 	}
 	return t.checked == l
@@ -128,6 +115,8 @@ func newCatalog(c Config, out *streamWriter) *Catalog {
 		byNumber: map[uint32]*sourceTable{},
 		gone:     map[int64]*sourceTable{},
 		copies:   newCopyIndex(c.Settings.Rules),
+
+		sendsOriginals: c.Settings.SendsOriginals,
 	}
 }
 
@@ -173,34 +162,34 @@ func (c *Catalog) find(name tablestream.Name, number uint32) *sourceTable {
 }
 
 // Known returns the last version of a table.
-func (c *Catalog) Known(name tablestream.Name, number uint32) (v Version, isKnown bool) {
+func (c *Catalog) Known(name tablestream.Name, number uint32) (v sourcedb.Version, isKnown bool) {
 	t := c.find(name, number)
 	if t == nil {
 		return v, false
 	}
 
-	return Version{
-		TableRef:  t.ref(),
-		Columns:   t.Columns,
-		Key:       t.Key,
-		Problem:   t.Problem,
-		Statement: t.Statement,
-		Note:      t.Note,
-	}, true
+	v = new(t.member()).Version()
+	v.Problem, v.Statement = t.Problem, t.Statement
+	return v, true
 }
 
 // Define sets the current version of a captured table, and reports whether the table has changed. A new table gets a load.
-func (c *Catalog) Define(v Version) (isChanged bool) {
-	t := c.find(v.Name, v.Number)
+func (c *Catalog) Define(v sourcedb.Version) (isChanged bool) {
+	name, later := v.ID.TableName(), rules.LaterNames{Columns: v.LaterNames}
+	for _, id := range v.LaterIDs {
+		later.Table = append(later.Table, id.TableName())
+	}
+
+	t := c.find(name, v.Number)
 	isNew := t == nil
 	if isNew {
-		t = c.add(v.Name, v.Number)
+		t = c.add(name, v.Number)
 	}
 	before, _ := json.Marshal(t)
 
-	c.noteLaterNames(t, v.Later) // so that a column which is added beside a hidden one waits
-	if v.Columns != nil {
-		c.rules.Alter(&t.Table, v.Columns, v.IsGuessed)
+	c.noteLaterNames(t, later) // so that a column which is added beside a hidden one waits
+	if v.Table != nil {
+		c.rules.Alter(&t.Table, tableread.ColumnsOf(&v, c.sendsOriginals), v.IsGuessed)
 		c.rules.NoteAbsent(&t.Table, v.Absent)
 		t.Key, t.checked = v.Key, nil // most tables have no changes, and the layout keeps much memory alive
 	}
@@ -208,10 +197,10 @@ func (c *Catalog) Define(v Version) (isChanged bool) {
 		c.changeEpoch(t)
 	}
 	t.Note, t.Problem, t.Statement = v.Note, v.Problem, v.Statement
-	if isNew || t.IsGone || t.Name != v.Name {
-		c.occupy(t, v.Name)
+	if isNew || t.IsGone || t.Name != name {
+		c.occupy(t, name)
 	}
-	c.noteLaterNames(t, v.Later)
+	c.noteLaterNames(t, later)
 
 	if t.MayBeCopy {
 		c.copies.noteOriginals(&t.Table)
@@ -377,13 +366,13 @@ func (c *Catalog) forgetOldTables() (streams []tablestream.Name) {
 }
 
 // deselected returns the tables that the targets have got, and that are not selected now.
-func (c *Catalog) deselected() (found []Omission) {
+func (c *Catalog) deselected() (found []sourcedb.Omission) {
 	for name, t := range c.byName {
 		if t.Stream == name && !c.needs(name) {
-			found = append(found, Omission{Table: name, Reason: "of the pipeline's selection of tables" + keptRows})
+			found = append(found, sourcedb.Omission{Table: sourcedb.IDOf(name), Reason: "of the pipeline's selection of tables" + keptRows})
 		}
 	}
-	slices.SortFunc(found, func(a, b Omission) int { return cmp.Compare(a.String(), b.String()) })
+	slices.SortFunc(found, func(a, b sourcedb.Omission) int { return cmp.Compare(a.String(), b.String()) })
 	return found
 }
 
@@ -391,11 +380,18 @@ func (c *Catalog) deselected() (found []Omission) {
 const keptRows = ". The targets keep the rows that they have"
 
 // All returns the tables that are not dropped.
-func (c *Catalog) All() []TableRef { return refsOf(c.live()) }
+func (c *Catalog) All() []sourcedb.TableRef { return refsOf(c.live()) }
 
-func refsOf(tables []*sourceTable) (refs []TableRef) {
+func refsOf(tables []*sourceTable) (refs []sourcedb.TableRef) {
 	for _, t := range tables {
 		refs = append(refs, t.ref())
 	}
 	return refs
+}
+
+func numbersOf(tables []*sourceTable) (numbers []uint32) {
+	for _, t := range tables {
+		numbers = append(numbers, t.Number)
+	}
+	return numbers
 }

@@ -5,40 +5,13 @@ import (
 	"fmt"
 	"time"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
-	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
-
-// Operation is the kind of a change. The zero value means that the kind is unknown.
-type Operation byte
-
-// These are the operations. They have the values of cdc.Operation.
-const (
-	Read     Operation = 'r' // by a load
-	Insert   Operation = 'c'
-	Update   Operation = 'u'
-	Delete   Operation = 'd'
-	Truncate Operation = 't'
-)
-
-// Change is a change of one row, or the truncation of a table.
-type Change struct {
-	Table         tablestream.Name
-	TableNumber   uint32
-	Layout        *tableread.Layout
-	Operation     Operation
-	Before, After *rules.Row       // nil if the log has none
-	Origin        connectapi.Value // see [Event]
-
-	IsBeforePartial bool // Before has only the columns that identify the row in the log
-	IsRepeated      bool // it was sent before a restart in the middle of its transaction
-}
 
 // ChangeWriter applies the rules to the changes of the log, and adds them to their streams.
 type ChangeWriter struct {
@@ -59,7 +32,7 @@ type ChangeWriter struct {
 
 // At sets the position of the following changes and versions: the place of their transaction in the log, and an index that
 // grows within the transaction. Both must be the same whenever the log is read. Each change needs its own index, below 2^60.
-func (w *ChangeWriter) At(place load.Place, index uint64, committed time.Time) {
+func (w *ChangeWriter) At(place sourcedb.Place, index uint64, committed time.Time) {
 	out := w.out
 	out.isInTransaction, out.millis = true, committed.UnixMilli()
 	out.outbox.CommittedAt = committed
@@ -77,49 +50,49 @@ func (w *ChangeWriter) EndTransaction() {
 }
 
 // Add adds a change of the log to the stream of its table.
-func (w *ChangeWriter) Add(c *Change) {
-	t := w.tables.find(c.Table, c.TableNumber)
+func (w *ChangeWriter) Add(c *sourcedb.Change) {
+	t := w.tables.find(c.Table.ID.TableName(), c.TableNumber)
 	w.noteActivity(t)
-	if c.Operation == Truncate {
-		w.cascades.NoteReplaced(cascadeID(c.Table))
+	if c.Operation == sourcedb.Truncate {
+		w.cascades.NoteReplaced(c.Table.ID)
 	} else {
 		w.cascades.noteChange(t, c)
 	}
 
 	switch {
 	case c.IsRepeated || t == nil || t.stream == nil || !t.stream.isFlowing():
-	case c.Operation == Truncate && t.stream.isMerged:
+	case c.Operation == sourcedb.Truncate && t.stream.isMerged:
 		w.streams.rewrite(t, fmt.Sprintf("the shard %s was truncated", t.Name))
-	case c.Operation == Truncate:
+	case c.Operation == sourcedb.Truncate:
 		w.out.send(t.stream, streamformat.Header{Kind: streamformat.Truncate, Position: w.out.position(deleteSlot)}, nil)
 		w.loads.restart(t.stream)
 		w.documents.ReloadThoseOf(t.Name, fmt.Sprintf("table %s was truncated", t.Name))
 		if w.events != nil && !t.stream.isSilent {
-			_ = w.mirror(t.stream, Event{Operation: Truncate, Origin: c.Origin}) // it has no row
+			_ = w.mirror(t.stream, Event{Operation: sourcedb.Truncate, Origin: originOf(c)}) // it has no row
 		}
-	case !t.fits(c.Layout):
+	case !t.fits(c.Table):
 		w.tables.MarkStale(t.Name, t.Number)
 	case t.stream.isSilent:
-		w.documents.Note(c.forDocuments(t.Name, w.out.millis))
+		w.documents.Note(forDocuments(c, t.Name, w.out.millis))
 	default:
-		w.documents.Note(c.forDocuments(t.Name, w.out.millis))
+		w.documents.Note(forDocuments(c, t.Name, w.out.millis))
 		if err := w.addRowChange(t, c); err != nil {
 			w.streams.fail(t.stream, err, "")
 		}
 	}
 }
 
-func (w *ChangeWriter) addRowChange(t *sourceTable, c *Change) error {
+func (w *ChangeWriter) addRowChange(t *sourceTable, c *sourcedb.Change) error {
 	p, before, after := t.projection, c.Before, c.After
 	isBeforeWhole := before != nil && !c.IsBeforePartial && len(before.Unavailable) == 0
-	hasNewKey := c.Operation == Update && (!p.HasKey() || before != nil && !p.HaveEqualKeys(before, after))
+	hasNewKey := c.Operation == sourcedb.Update && (!p.HasKey() || before != nil && !p.HaveEqualKeys(before, after))
 	if lacksValues(p, c, hasNewKey) {
 		w.streams.invalidate(t, "the binlog or WAL lacks values of a changed row")
 		return nil
 	}
 
 	var err error
-	wasThere, isThere := c.Operation != Insert, c.Operation != Delete
+	wasThere, isThere := c.Operation != sourcedb.Create, c.Operation != sourcedb.Delete
 	if wasThere && isBeforeWhole {
 		wasThere, err = p.MayHaveMatched(before)
 	}
@@ -142,7 +115,7 @@ func (w *ChangeWriter) addRowChange(t *sourceTable, c *Change) error {
 	}
 	if isThere && err == nil {
 		w.added.Op, w.added.Unavailable = streamformat.Update, p.AppendUnavailable(w.added.Unavailable[:0], after)
-		if c.Operation == Insert || hasNewKey {
+		if c.Operation == sourcedb.Create || hasNewKey {
 			w.added.Op = streamformat.Insert
 		}
 		w.added.Row, err = p.AppendRow(w.added.Row[:0], after)
@@ -176,20 +149,20 @@ func (w *ChangeWriter) addRowChange(t *sourceTable, c *Change) error {
 }
 
 // lacksValues reports whether the log has left out values without which a replica can't follow a change.
-func lacksValues(p *rules.Projection, c *Change, hasNewKey bool) bool {
+func lacksValues(p *rules.Projection, c *sourcedb.Change, hasNewKey bool) bool {
 	before, after := c.Before, c.After
 	if after != nil && len(after.Unavailable) > 0 {
-		isNewRow := c.Operation == Insert || hasNewKey
+		isNewRow := c.Operation == sourcedb.Create || hasNewKey
 		if p.NeedsWholeRows() || p.LacksKey(after) || isNewRow && len(p.AppendUnavailable(nil, after)) > 0 {
 			return true
 		}
 	}
 
 	switch {
-	case c.Operation == Insert:
+	case c.Operation == sourcedb.Create:
 		return false
 	case before == nil:
-		return !p.HasKey() || c.Operation == Delete
+		return !p.HasKey() || c.Operation == sourcedb.Delete
 	case !p.HasKey():
 		return c.IsBeforePartial || len(before.Unavailable) > 0
 	}
@@ -197,7 +170,7 @@ func lacksValues(p *rules.Projection, c *Change, hasNewKey bool) bool {
 }
 
 // checkSize returns an error if the change for a row is too large for a record, and releases its buffers in that case.
-func (w *ChangeWriter) checkSize(c *streamformat.Change, p *rules.Projection, row *rules.Row) error {
+func (w *ChangeWriter) checkSize(c *streamformat.Change, p *rules.Projection, row *sourcedb.Row) error {
 	size := len(c.Row) + len(c.Originals)
 	if size <= w.settings.MaxRowBytes {
 		return nil

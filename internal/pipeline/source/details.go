@@ -2,6 +2,7 @@ package source
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
@@ -16,10 +17,10 @@ type rowEffect struct {
 }
 
 // addWithDetails adds w.removed, w.added or both to a stream, depending on the effect. Each carries a [streamformat.Detail].
-func (w *ChangeWriter) addWithDetails(t *sourceTable, c *Change, e rowEffect) {
+func (w *ChangeWriter) addWithDetails(t *sourceTable, c *sourcedb.Change, e rowEffect) {
 	d := &w.detail
 	if !isSameTransaction(d.Position, w.out.at) {
-		d.Transaction = appendTransactionID(d.Transaction[:0], c.Origin)
+		d.Transaction = appendTransactionID(d.Transaction[:0], originOf(c))
 	}
 	d.Position, d.Millis, d.Before = w.out.at, w.out.commitMillis(), d.Before[:0]
 
@@ -54,7 +55,7 @@ func (w *ChangeWriter) addWithDetails(t *sourceTable, c *Change, e rowEffect) {
 }
 
 // noteOldRow puts an old row into the detail, unless the rules fail on it or no record could hold it.
-func (w *ChangeWriter) noteOldRow(p *rules.Projection, before *rules.Row) {
+func (w *ChangeWriter) noteOldRow(p *rules.Projection, before *sourcedb.Row) {
 	if row, err := p.AppendRow(w.detail.Before, before); err == nil && w.fitsBesideNewRow(row) {
 		w.detail.Before = row
 	}

@@ -1,6 +1,6 @@
 // Package source is the source's half of the pipeline engine. It turns the definitions and changes of a database's tables
-// into table streams (package tablestream). It owns the loop that reads the log (loop.go). Package cdc connects to
-// the database, and adapts connectors to the interfaces in host.go.
+// into table streams (package streamformat). It owns the loop that reads the log (loop.go). Package cdc connects to
+// the database, and supplies what host.go asks for. Package sourcedb declares the types that the engine and a connector exchange.
 //
 // # The parts
 //

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
@@ -17,13 +17,6 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
-
-// Joiner reads the tables of joined documents.
-type Joiner interface {
-	// PrepareJoin returns the function that opens sessions, which may run on any goroutine.
-	PrepareJoin() tableread.OpenJoin
-	EndOfLog() (load.Place, error)
-}
 
 // silentSuffix marks the name of a silent stream. Such a stream sends no records, because only joined documents need
 // its table. No real table name contains the suffix.
@@ -46,7 +39,7 @@ type documentSet struct {
 	statuses interface{ noteOutdated() }
 	cascades interface{ ForgetDocuments() }
 
-	joiner   Joiner // may be nil
+	joiner   sourcedb.Joiner // may be nil
 	reader   tableread.JoinReader
 	hasFloor bool // see streamWriter.floor
 
@@ -95,14 +88,18 @@ func (ds *documentSet) StreamOf(d *joined.Document, name tablestream.Name) joine
 	return documentStream{ds, s}
 }
 
-func (ds *documentSet) MarkStale(t *documents.Table)          { ds.tables.MarkStale(t.Name, t.Number) }
-func (ds *documentSet) AskedBarrier() int64                   { return ds.state.AskedBarrier }
-func (ds *documentSet) IsCaughtUp() bool                      { return ds.state.isCaughtUp }
-func (ds *documentSet) Flush(ctx context.Context) error       { return ds.outbox.Flush(ctx) }
+func (ds *documentSet) MarkStale(t *documents.Table) { ds.tables.MarkStale(t.Name, t.Number) }
+
+func (ds *documentSet) AskedBarrier() int64 { return ds.state.AskedBarrier }
+
+func (ds *documentSet) IsCaughtUp() bool { return ds.state.isCaughtUp }
+
+func (ds *documentSet) Flush(ctx context.Context) error { return ds.outbox.Flush(ctx) }
+
 func (ds *documentSet) FlushIfFull(ctx context.Context) error { return ds.outbox.FlushIfFull(ctx) }
 
 func (ds *documentSet) IsRetriable(err error) bool {
-	return errors.Is(err, tableread.ErrBusy) || ds.db.IsTransient(err)
+	return errors.Is(err, sourcedb.ErrBusy) || ds.db.IsTransient(err)
 }
 
 func (ds *documentSet) Warn(subject, message string, cause error) {
@@ -119,15 +116,23 @@ func (d documentStream) Subject() connectapi.Subject {
 	return connectapi.Subject{Topic: d.s.route.Topic, Table: d.s.name.String()}
 }
 
-func (d documentStream) IsFlowing() bool            { return d.s.isFlowing() }
-func (d documentStream) Obstacle() joined.Obstacle  { return d.s.obstacle.forDocuments() }
-func (d documentStream) Failure() joined.Obstacle   { return d.s.failure.forDocuments() }
-func (d documentStream) Fail(cause error)           { d.set.streams.fail(d.s, cause, "") }
+func (d documentStream) IsFlowing() bool { return d.s.isFlowing() }
+
+func (d documentStream) Obstacle() joined.Obstacle { return d.s.obstacle.forDocuments() }
+
+func (d documentStream) Failure() joined.Obstacle { return d.s.failure.forDocuments() }
+
+func (d documentStream) Fail(cause error) { d.set.streams.fail(d.s, cause, "") }
+
 func (d documentStream) Add(c *streamformat.Change) { d.set.out.appendChange(d.s, c, insertSlot) }
-func (d documentStream) KeepLoad(isRedefined bool)  { d.set.loads.keep(d.s, isRedefined) }
-func (d documentStream) CancelLoad()                { d.set.loads.cancel(d.s) }
-func (d documentStream) HasQueuedLoad() bool        { return d.s.load.hasJobs() }
-func (d documentStream) OwnBarrier() int64          { return d.s.ownBarrier }
+
+func (d documentStream) KeepLoad(isRedefined bool) { d.set.loads.keep(d.s, isRedefined) }
+
+func (d documentStream) CancelLoad() { d.set.loads.cancel(d.s) }
+
+func (d documentStream) HasQueuedLoad() bool { return d.s.load.hasJobs() }
+
+func (d documentStream) OwnBarrier() int64 { return d.s.ownBarrier }
 
 func (d documentStream) SetObstacle(o joined.Obstacle) {
 	d.set.streams.setObstacle(d.s, obstacle{o.State, o.Cause, o.Statement})
@@ -221,12 +226,13 @@ func (db joinedDatabase) readCatalog(ctx context.Context) (map[tablestream.Name]
 			return nil, err
 		}
 
-		switch table, err := session.Open(t.Name, t.Number, t.Note); {
+		switch table, err := session.Open(sourcedb.Version{ID: sourcedb.IDOf(t.Name), Number: t.Number, Note: t.Note}); {
 		case err == nil:
+			surveyed := tableread.Survey(table)
 			if db.set.onSurveyed != nil {
-				db.set.onSurveyed(t.Name, &table.Surveyed)
+				db.set.onSurveyed(t.Name, &surveyed)
 			}
-			catalog[t.Name] = table.Surveyed
+			catalog[t.Name] = surveyed
 		case ctx.Err() != nil || db.set.db.IsTransient(err):
 			return nil, err
 		default:
@@ -247,12 +253,12 @@ func (l joinedLog) AwaitStreamed(ctx context.Context) error {
 }
 
 // forDocuments returns a change of a table in the form that documents follow.
-func (c *Change) forDocuments(table tablestream.Name, committedMillis int64) documents.Change {
+func forDocuments(c *sourcedb.Change, table tablestream.Name, committedMillis int64) documents.Change {
 	return documents.Change{
 		Table:       table,
 		Before:      c.Before,
 		After:       c.After,
-		LacksBefore: c.Operation != Insert && (c.Before == nil || c.IsBeforePartial),
+		LacksBefore: c.Operation != sourcedb.Create && (c.Before == nil || c.IsBeforePartial),
 
 		CommittedMillis: committedMillis,
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -23,23 +24,17 @@ import (
 // real task has stored, and defines the tables as the database has them now. The engine then makes its usual decisions.
 // The task is never started, so it reads no log, and the engine's records are discarded.
 
-// Inventory holds what a plan needs to know about a database besides the definitions of its tables.
-type Inventory struct {
-	Sizes      map[tablestream.Name]tablescan.Size // of the captured tables
-	Uncaptured []tablestream.Name                  // the tables that the rules or the lists of tables leave out
-	Changes    []tablescan.SourceChange            // that the task would make in the database
-	Domain     table.Domain                        // of the values in its tables
-	Databases  []string                            // see [plans.SourcePlan]
-
-	WantsSamples bool // see [plans.PlanRequest]
-
-	// PrepareRead is like that of a [Log]. It is nil unless the database can read tables without its stream.
-	PrepareRead func(tableread.Request) (tableread.Func, error)
+// PlanOptions say which rows a dry run may read.
+type PlanOptions struct {
+	WantsSamples bool                 // see [plans.PlanRequest]
+	Reader       sourcedb.TableReader // nil unless the database can read tables without its stream
 }
 
 // Plan makes a dry run, in place of [Engine.Open]. define passes all tables and omissions to the engine.
-func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (none plans.Source, err error) {
-	run := &dryRun{engine: e}
+func (e *Engine) Plan(
+	ctx context.Context, options PlanOptions, define func() (sourcedb.Inventory, error),
+) (none plans.Source, err error) {
+	run := &dryRun{engine: e, reader: options.Reader}
 	e.documents.onSurveyed = run.recordIdentityChange
 	if err := e.Open(ctx); err != nil {
 		return none, err
@@ -69,7 +64,7 @@ func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (no
 
 	plan := run.describe()
 	run.sampleVectors(ctx, plan)
-	if run.inventory.WantsSamples {
+	if options.WantsSamples {
 		run.sampleValues(ctx, plan)
 	}
 
@@ -83,7 +78,8 @@ func (e *Engine) Plan(ctx context.Context, define func() (Inventory, error)) (no
 // dryRun turns what an engine has decided into a plan.
 type dryRun struct {
 	engine    *Engine
-	inventory Inventory
+	inventory sourcedb.Inventory
+	reader    sourcedb.TableReader // see [PlanOptions]
 }
 
 // recordIdentityChange makes a joined table add the change of its replica identity to the plan instead of executing it.
@@ -112,7 +108,7 @@ func (d *dryRun) addStructures() error {
 
 	others, err := d.engine.Structures.reader.ListOtherObjects(refsOf(d.engine.Tables.live()))
 	for _, other := range others {
-		if !slices.ContainsFunc(d.engine.Omissions.all, func(listed Omission) bool { return listed.Table == other.Table }) {
+		if !slices.ContainsFunc(d.engine.Omissions.all, func(listed sourcedb.Omission) bool { return listed.Table == other.Table }) {
 			d.engine.Omissions.all = append(d.engine.Omissions.all, other)
 		}
 	}
@@ -127,7 +123,8 @@ func (d *dryRun) describe() *plans.SourcePlan {
 		}
 	}
 
-	for _, name := range d.inventory.Uncaptured {
+	for _, id := range d.inventory.Uncaptured {
+		name := id.TableName()
 		plan.LeftOut = append(plan.LeftOut, plans.LeftOutTable{Name: name.String(), Reason: d.whyUncaptured(name)})
 	}
 	for _, o := range d.engine.Omissions.all {
@@ -160,7 +157,7 @@ func (d *dryRun) describeStream(s *tableStream) plans.PlannedTable {
 	if d.engine.Structures != nil {
 		t.Structure = d.engine.Structures.structureOf(s)
 	}
-	if s.load.IsRequired && s.load.isRepeated {
+	if s.load.isRequired && s.load.isRepeated {
 		t.LoadReason = s.load.Reason
 	}
 
@@ -217,7 +214,7 @@ func (d *dryRun) addSourceColumns(columns []plans.PlannedColumn, t *rules.Table)
 var unknownSize = tablescan.Size{Rows: -1, Bytes: -1}
 
 func (d *dryRun) sizeOf(name tablestream.Name) tablescan.Size {
-	if size, isKnown := d.inventory.Sizes[name]; isKnown {
+	if size, isKnown := d.inventory.Sizes[sourcedb.IDOf(name)]; isKnown {
 		return size
 	}
 	return unknownSize
@@ -306,7 +303,7 @@ func sampleTexts(ctx context.Context, reader *tableread.JoinReader, s *tableStre
 
 	t := s.members[0]
 	source := &documents.Table{Table: t.Table, Number: t.Number, Note: t.Note}
-	return readFirstRows(ctx, reader, source, sample, func(row *rules.Row) error {
+	return readFirstRows(ctx, reader, source, sample, func(row *sourcedb.Row) error {
 		if matches, err := t.projection.Matches(row); !matches {
 			return err
 		}
@@ -320,7 +317,7 @@ func sampleTexts(ctx context.Context, reader *tableread.JoinReader, s *tableStre
 
 func readFirstRows(
 	ctx context.Context, reader *tableread.JoinReader, t *documents.Table, sample *plans.TextSample,
-	each func(*rules.Row) error,
+	each func(*sourcedb.Row) error,
 ) error {
 	opened, err := reader.Table(ctx, t)
 	if err != nil {
@@ -330,13 +327,13 @@ func readFirstRows(
 		return tablescan.ErrNoKey
 	}
 
-	scan := opened.Scan(tableread.Request{})
-	last, err := scan.NextBound(nil, sampledRows)
+	scan := opened.Scan(sourcedb.TableRead{})
+	last, err := scan.NextBound(sourcedb.Chunk{}, sampledRows)
 	if err != nil {
 		return err
 	}
 	sample.IsWhole = last == nil
-	return scan.Read(ctx, tableread.Chunk{Last: last}, func(_ *tableread.Layout, row *rules.Row) error {
+	return scan.Read(ctx, sourcedb.Chunk{Last: last}, func(_ *sourcedb.Table, row *sourcedb.Row) error {
 		sample.Rows++
 		return each(row)
 	})

@@ -29,7 +29,7 @@ type Engine struct {
 	rules     *rules.Set
 	host      Host
 	outbox    *outbox.Outbox
-	jobs      JobQueue
+	jobs      jobQueue
 	db        Database
 	status    *connectapi.Status
 	logger    *slog.Logger

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
@@ -105,7 +106,7 @@ func (s *scanSession) checkKeysAreGone(ctx context.Context, keys []tablescan.Tup
 	}
 
 	exists := map[tablescan.Tuple]bool{}
-	read := tableread.Request{NeedsStreamed: true, Filter: filter}
+	read := sourcedb.TableRead{NeedsStreamed: true, Filter: filter}
 	err = s.read(ctx, read, 0, func(_ streamformat.Change, row *tablescan.Row) error {
 		exists[tablescan.Tuple(row.AppendKey(nil, s.definition.Key))] = true
 		return nil

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
@@ -19,14 +19,14 @@ type EventWriter interface {
 
 // Event is a change after the rules. The values that it lacks are zero.
 type Event struct {
-	Operation          Operation
+	Operation          sourcedb.Operation
 	Key, Before, After connectapi.Value
 	Origin             connectapi.Value // the source block of the event; the engine only passes it on
 	Unavailable        []int            // indexes of the definition's columns
 }
 
 // mirrorChange adds the events for what addRowChange has sent.
-func (w *ChangeWriter) mirrorChange(t *sourceTable, c *Change, removes, adds bool) error {
+func (w *ChangeWriter) mirrorChange(t *sourceTable, c *sourcedb.Change, removes, adds bool) error {
 	d := t.stream.definition
 
 	var before connectapi.Value
@@ -43,7 +43,7 @@ func (w *ChangeWriter) mirrorChange(t *sourceTable, c *Change, removes, adds boo
 			return err
 		}
 
-		deleted := Event{Operation: Delete, Before: before, Origin: c.Origin}
+		deleted := Event{Operation: sourcedb.Delete, Before: before, Origin: originOf(c)}
 		if len(d.Key) > 0 {
 			deleted.Key = connectapi.NewValue(d.KeySchema(), w.removed.Row)
 		}
@@ -58,16 +58,16 @@ func (w *ChangeWriter) mirrorChange(t *sourceTable, c *Change, removes, adds boo
 		return nil
 	}
 
-	added := Event{Operation: Insert, Origin: c.Origin, Unavailable: w.added.Unavailable}
+	added := Event{Operation: sourcedb.Create, Origin: originOf(c), Unavailable: w.added.Unavailable}
 	if w.added.Op == streamformat.Update || isKeylessUpdate {
-		added.Operation, added.Before = Update, before
+		added.Operation, added.Before = sourcedb.Update, before
 	}
 	return w.mirrorRow(t, added, c.After, w.added.Row)
 }
 
 // mirrorRow sets the key and the new row of an event, and sends it. row is the source's row, and projected is that row
 // after the rules.
-func (w *ChangeWriter) mirrorRow(t *sourceTable, e Event, row *rules.Row, projected []byte) error {
+func (w *ChangeWriter) mirrorRow(t *sourceTable, e Event, row *sourcedb.Row, projected []byte) error {
 	if err := checkKeyOfEvent(t, row); err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (w *ChangeWriter) mirrorRow(t *sourceTable, e Event, row *rules.Row, projec
 
 // checkKeyOfEvent returns an error if a row's key needs an original to be unique. Events carry no originals, so
 // consumers would confuse the row with another.
-func checkKeyOfEvent(t *sourceTable, row *rules.Row) error {
+func checkKeyOfEvent(t *sourceTable, row *sourcedb.Row) error {
 	if len(row.Originals) == 0 {
 		return nil
 	}
@@ -103,4 +103,9 @@ func (w *ChangeWriter) mirror(s *tableStream, e Event) error {
 		s.events = w.events.RouteOf(s.name)
 	}
 	return w.events.Add(s.events, s.definition, e)
+}
+
+// originOf returns the source block of a change.
+func originOf(c *sourcedb.Change) connectapi.Value {
+	return connectapi.NewValue(c.Table.SourceSchema, c.Source)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
@@ -50,7 +51,7 @@ func versionOf(d *tablestream.Definition) string {
 }
 
 // Project encodes a row and its key, and reports false if the rules leave the row out.
-func (f *Feed) Project(row *rules.Row, whole, key *streamformat.Change) (isSent bool, err error) {
+func (f *Feed) Project(row *sourcedb.Row, whole, key *streamformat.Change) (isSent bool, err error) {
 	p, settings := f.projection, f.out.settings
 	if matches, err := p.Matches(row); !matches {
 		return false, err

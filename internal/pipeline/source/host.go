@@ -2,16 +2,13 @@ package source
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"iter"
 	"log/slog"
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
@@ -27,14 +24,14 @@ type Config struct {
 	State    *State // the engine keeps it up to date, and the host stores it with each offset
 	Host     Host
 	Outbox   *outbox.Outbox
-	Jobs     JobQueue
+	Jobs     *[]sourcedb.Job // the host stores them with each offset, and opens a snapshot while there are any
 	Database Database
 	Status   *connectapi.Status
 	Logger   *slog.Logger
 
 	// These are optional.
-	Joiner     Joiner
-	Structures StructureReader
+	Joiner     sourcedb.Joiner
+	Structures sourcedb.StructureReader
 	Events     EventWriter
 }
 
@@ -47,24 +44,16 @@ type Host interface {
 
 // Database is the task's connection to its source. IsTransient and Dialect must be safe for concurrent use.
 type Database interface {
-	// Place returns the task's position in the log.
-	Place() load.Place
+	sourcedb.Placer
+	sourcedb.SizeEstimator // a number that is not known is 0
+	sourcedb.WriteFinder
+	sourcedb.DialectNamer // the dialect is empty if the rows have no originals
 
 	// IsWithinTransaction reports whether the task has sent a part of the transaction after that position.
 	IsWithinTransaction() bool
 
-	// EstimateSize returns about how large a table is. A number that is not known is 0.
-	EstimateSize(table tablestream.Name) (tablescan.Size, error)
-
-	// These are those of cdc.WriteFinder.
-	WhyWritesAreUnseen() (string, error)
-	FindOpenWrites(ctx context.Context) (tables []tablestream.Name, other string, _ error)
-
 	// IsTransient reports whether a new connection may fix an error.
 	IsTransient(err error) bool
-
-	// Dialect names the form of the originals in its rows. It is empty if they have none.
-	Dialect() string
 }
 
 // Log is an open stream of the database's log. It is called between two transactions, and must be comparable.
@@ -80,38 +69,21 @@ type Log interface {
 	Maintain(ctx context.Context, now time.Time) error
 	Report(ctx context.Context, now time.Time) error
 
-	// FindEnd returns a function that reports whether the engine has been told of all that is in the log now.
-	FindEnd() (isReached func() (bool, error), err error)
-
-	// HasPassed reports whether the stream has passed a place in its own log.
-	HasPassed(p load.Place) bool
-
 	// AwaitStreamed returns when a reader sees all transactions that the stream has passed on.
 	AwaitStreamed(ctx context.Context, reader *tableread.JoinReader) error
 
-	// PrepareRead returns a function that reads a table on another goroutine. It may only be called if CanRead reports true.
-	CanRead() bool
-	PrepareRead(r tableread.Request) (tableread.Func, error)
-
-	// PrepareKeySearch is like PrepareRead for the key of the nth row of the request's range, or with 0 for the table's highest key.
-	// It or the function returns [tableread.ErrNoRanges] if the table can't be read in ranges.
-	PrepareKeySearch(r tableread.Request, n int) (tableread.KeyFunc, error)
-
-	// DescribeRanges returns the Details of a [tableread.Member], or [ErrNotReady].
-	DescribeRanges(table tablestream.Name, number uint32) (json.RawMessage, error)
-
+	// These have a default if the source's stream lacks them. PrepareRead may only be called if CanRead reports true, and
 	// PrepareSnapshot returns nil unless several readers can read some tables at one place.
-	PrepareSnapshot(tables []TableRef) load.ShareFunc
-
-	// NoteRangeError reports whether the source has dealt with the Detail of a reader's failure.
-	NoteRangeError(detail []byte) (isHandled bool)
+	CanRead() bool
+	sourcedb.TableReader
+	sourcedb.KeySearcher
+	sourcedb.EndFinder
+	sourcedb.RangeStream
+	sourcedb.SnapshotSharer
 }
 
-// These are errors of a source.
-var (
-	ErrNotReady  = errors.New("the table is not ready to be read")
-	ErrTableGone = errors.New("the table is gone or not captured")
-)
+// ErrTableGone is the error of a job whose table no longer exists.
+var ErrTableGone = errors.New("the table is gone or not captured")
 
 // State is the part of an offset that is about table streams.
 type State struct {

@@ -2,9 +2,9 @@ package source
 
 import (
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
@@ -30,7 +30,7 @@ func (o *LoadOutput) IsMerged() bool { return o.stream.isMerged }
 func (o *LoadOutput) Document() *joined.Document { return o.stream.document }
 
 // OpenJoin returns the function that opens sessions for reading documents.
-func (o *LoadOutput) OpenJoin() tableread.OpenJoin { return o.engine.documents.reader.Open }
+func (o *LoadOutput) OpenJoin() sourcedb.OpenJoin { return o.engine.documents.reader.Open }
 
 // Expect sets how many rows the load will have. If they may be large together, it asks the database for their bytes.
 func (o *LoadOutput) Expect(rows int64) {
@@ -43,8 +43,8 @@ func (o *LoadOutput) Expect(rows int64) {
 }
 
 // Begin is called before the rows of a job, and returns its table. If that begins the load, begun is what its jobs must store.
-func (o *LoadOutput) Begin(ref TableRef) (m tableread.Member, begun *Load, err error) {
-	t := o.engine.Tables.find(ref.Name, ref.Number)
+func (o *LoadOutput) Begin(job *sourcedb.Job) (m tableread.Member, begun *sourcedb.Load, err error) {
+	t := o.engine.Tables.find(job.Table.TableName(), job.TableNumber)
 	if t == nil || t.stream == nil || t.projection == nil {
 		return m, nil, ErrTableGone
 	}
@@ -69,14 +69,14 @@ func (o *LoadOutput) Add(row []byte, originals tablestream.Originals) {
 }
 
 // Mirror passes a row of the source, and what the rules have made of it, to the [EventWriter].
-func (o *LoadOutput) Mirror(origin connectapi.Value, row *rules.Row, projected []byte) error {
-	return o.engine.changes.mirrorRow(o.table, Event{Operation: Read, Origin: origin}, row, projected)
+func (o *LoadOutput) Mirror(origin connectapi.Value, row *sourcedb.Row, projected []byte) error {
+	return o.engine.changes.mirrorRow(o.table, Event{Operation: sourcedb.Read, Origin: origin}, row, projected)
 }
 
 // End is called after a job has sent its rows and left the queue. It ends the load if this was the last job.
 func (o *LoadOutput) End() {
 	e, s := o.engine, o.stream
-	if s.isMerged && e.jobs.Has(s.route.Topic) {
+	if s.isMerged && e.jobs.has(s.route.Topic) {
 		return
 	}
 

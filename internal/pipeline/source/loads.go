@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
@@ -34,40 +35,6 @@ const (
 	loadSending
 )
 
-// Load describes the load of a stream that has jobs.
-type Load struct {
-	Topic   string
-	Targets []string // empty: all
-	Reason  string
-
-	// IsRequired is set if the replicas are known to be wrong. The changes before such a load are dropped.
-	IsRequired bool
-
-	isNotCompared bool // somebody has asked for all its rows
-
-	// These are set when it begins to send rows.
-	Generation int64
-	Definition string // its digest
-}
-
-// Job is a source table that waits for a snapshot. The snapshot defines the table, and also reads its rows if they are
-// loaded through a topic.
-type Job struct {
-	Table TableRef
-	Load  Load
-	Rows  int64 // that were sent
-}
-
-// JobQueue holds the pending jobs. The host stores the queue with each offset, and opens a snapshot when it is not empty.
-type JobQueue interface {
-	IsEmpty() bool
-	All() []Job
-	Has(topic string) bool
-	TablesOf(topic string) []TableRef
-	Add(job Job)
-	Remove(matches func(topic string) bool)
-}
-
 // Loader moves the rows of loads. It is a [RangeLoader], or a topicloads.Loader.
 type Loader interface {
 	// Start begins to load a stream whose tables are defined. It reports false if it needs a snapshot for that.
@@ -85,7 +52,7 @@ type Loader interface {
 
 // loadState is what a stream knows of its load.
 type loadState struct {
-	Load
+	queuedLoad
 	phase      loadPhase
 	isRepeated bool // sinks may have had the table before
 	mayOverlap bool // it was interrupted, so some of its rows may be sent twice
@@ -93,12 +60,13 @@ type loadState struct {
 	rows, expectedRows, expectedBytes int64
 }
 
-func (l *loadState) hasJobs() bool      { return l.phase != loadIdle }
-func (l *loadState) dropsChanges() bool { return l.phase == loadQueued && l.IsRequired }
+func (l *loadState) hasJobs() bool { return l.phase != loadIdle }
+
+func (l *loadState) dropsChanges() bool { return l.phase == loadQueued && l.isRequired }
 
 // Loads decides when the streams are loaded.
 type Loads struct {
-	jobs      JobQueue
+	jobs      jobQueue
 	logger    *slog.Logger
 	scheduler *load.Scheduler
 	settings  *tableread.Settings
@@ -162,7 +130,7 @@ func (l *Loads) request(s *tableStream, r load.Request) {
 		l.statuses.noteOutdated()
 		return
 	}
-	l.queue(s, Load{Targets: r.Targets, Reason: r.Reason, isNotCompared: r.Compares == load.ComparesNone})
+	l.queue(s, queuedLoad{Targets: r.Targets, Reason: r.Reason, isNotCompared: r.Compares == load.ComparesNone})
 }
 
 // mayCompare reports whether the resyncs of a stream can be comparisons.
@@ -193,11 +161,11 @@ const awaitSuffix = " (scope)"
 // awaitSnapshot holds the loads of a stream until a snapshot has defined some of its tables. Its changes go on.
 func (l *Loads) awaitSnapshot(s *tableStream, tables []*sourceTable) {
 	topic := s.route.Topic + awaitSuffix
-	queued := l.jobs.TablesOf(topic)
+	queued := l.jobs.tablesOf(topic)
 	for _, t := range tables {
 		s.awaitsSnapshot = true
 		if !slices.Contains(queued, t.ref()) {
-			l.jobs.Add(Job{Table: t.ref(), Load: Load{Topic: topic}})
+			l.jobs.add(t.ref(), queuedLoad{Topic: topic})
 		}
 	}
 }
@@ -226,11 +194,11 @@ func (l *Loads) Resync(name tablestream.Name, reason string) {
 
 // require queues a load for a stream whose replicas are known to be wrong.
 func (l *Loads) require(s *tableStream, reason string) {
-	l.queue(s, Load{Reason: reason, IsRequired: true})
+	l.queue(s, queuedLoad{Reason: reason, isRequired: true})
 }
 
 // queue queues a load of the whole stream. A load that is already queued or running is merged into the new one.
-func (l *Loads) queue(s *tableStream, next Load) {
+func (l *Loads) queue(s *tableStream, next queuedLoad) {
 	old, isRepeated := s.load, s.isSent
 	running, isRunning := l.scheduler.Loads.RequestOf(s.route.Topic)
 	if isRunning {
@@ -246,14 +214,14 @@ func (l *Loads) queue(s *tableStream, next Load) {
 	}
 	l.cancel(s)
 
-	next.Topic, next.Reason, next.IsRequired = s.route.Topic, shortReason(next.Reason), next.IsRequired || old.IsRequired
+	next.Topic, next.Reason, next.isRequired = s.route.Topic, shortReason(next.Reason), next.isRequired || old.isRequired
 	next.isNotCompared = next.isNotCompared || old.isNotCompared
-	s.load = loadState{Load: next, phase: loadQueued, isRepeated: isRepeated}
+	s.load = loadState{queuedLoad: next, phase: loadQueued, isRepeated: isRepeated}
 	for _, t := range s.members {
-		l.jobs.Add(Job{Table: t.ref(), Load: next})
+		l.jobs.add(t.ref(), next)
 	}
 	if d := s.document; d != nil && d.Root != nil {
-		l.jobs.Add(Job{Table: TableRef{d.Root.Name, d.Root.Number}, Load: next})
+		l.jobs.add(sourcedb.TableRef{ID: sourcedb.IDOf(d.Root.Name), Number: d.Root.Number}, next)
 	}
 	l.statuses.noteOutdated()
 }
@@ -263,10 +231,10 @@ func (l *Loads) cancel(s *tableStream) {
 	l.scheduler.Loads.Cancel(s.route.Topic)
 	if s.awaitsSnapshot {
 		s.awaitsSnapshot = false
-		l.jobs.Remove(func(topic string) bool { return topic == s.route.Topic+awaitSuffix })
+		l.jobs.remove(func(topic string) bool { return topic == s.route.Topic+awaitSuffix })
 	}
 	if s.load.hasJobs() {
-		l.jobs.Remove(func(topic string) bool { return topic == s.route.Topic })
+		l.jobs.remove(func(topic string) bool { return topic == s.route.Topic })
 		s.load = loadState{}
 	}
 }
@@ -274,7 +242,7 @@ func (l *Loads) cancel(s *tableStream) {
 // restart makes the load of a stream begin again, if it has one.
 func (l *Loads) restart(s *tableStream) {
 	if s.load.hasJobs() {
-		l.queue(s, Load{Targets: s.load.Targets, Reason: s.load.Reason})
+		l.queue(s, queuedLoad{Targets: s.load.Targets, Reason: s.load.Reason})
 	} else {
 		l.scheduler.Loads.Restart(s.route.Topic)
 	}
@@ -283,12 +251,12 @@ func (l *Loads) restart(s *tableStream) {
 // keep restarts a stream's load if the stream now has other rows, or a queued table was renamed. Otherwise the load
 // continues, and its readers get a fresh description of the tables.
 func (l *Loads) keep(s *tableStream, hasOtherRows bool) {
-	isRenamed := func(queued TableRef) bool {
-		t := l.tables.find(queued.Name, queued.Number)
-		return t == nil || t.Name != queued.Name
+	isRenamed := func(queued sourcedb.TableRef) bool {
+		t := l.tables.find(queued.ID.TableName(), queued.Number)
+		return t == nil || t.Name != queued.ID.TableName()
 	}
 
-	if hasOtherRows || s.load.hasJobs() && slices.ContainsFunc(l.jobs.TablesOf(s.route.Topic), isRenamed) {
+	if hasOtherRows || s.load.hasJobs() && slices.ContainsFunc(l.jobs.tablesOf(s.route.Topic), isRenamed) {
 		l.restart(s)
 	} else {
 		l.scheduler.Loads.Refresh(s.route.Topic)
@@ -307,7 +275,7 @@ func (l *Loads) Fail(topic string, cause error, statement string) {
 
 // handOver starts the loads whose tables a snapshot has defined, and removes all jobs.
 func (l *Loads) handOver() {
-	l.jobs.Remove(func(string) bool { return true })
+	l.jobs.remove(func(string) bool { return true })
 	for _, s := range l.streams.sorted() {
 		s.awaitsSnapshot = false
 		if !s.load.hasJobs() {
@@ -315,8 +283,8 @@ func (l *Loads) handOver() {
 		}
 
 		l.noteGap(s)
-		isUnwanted := s.load.IsRequired && l.settings.LoadsOnRequest
-		s.load.phase, s.load.IsRequired = loadIdle, false
+		isUnwanted := s.load.isRequired && l.settings.LoadsOnRequest
+		s.load.phase, s.load.isRequired = loadIdle, false
 		switch {
 		case !s.canBeRead():
 			l.streams.fail(s, ErrTableGone, "")
@@ -332,7 +300,7 @@ func (l *Loads) handOver() {
 
 // begin is called before a snapshot sends the rows of one of a stream's tables. It reports whether that table is the first.
 func (l *Loads) begin(s *tableStream, t *sourceTable) (isFirst bool) {
-	id := cascadeID(t.Name)
+	id := sourcedb.IDOf(t.Name)
 	if s.document != nil {
 		id = documentID(s.document)
 	}
@@ -375,7 +343,7 @@ func (l *Loads) end(s *tableStream) {
 
 // noteGap is called when a stream stops waiting for its load. If it has dropped its changes meanwhile, its next record says so.
 func (l *Loads) noteGap(s *tableStream) {
-	if s.load.IsRequired && !l.out.hasNoLog() {
+	if s.load.isRequired && !l.out.hasNoLog() {
 		s.gapReason = cmp.Or(s.load.Reason, "the source has not sent them")
 	}
 }
@@ -393,13 +361,13 @@ func (l *Loads) resumeInterrupted() {
 
 // restore recovers the loads of an earlier task. It removes the jobs that belong to no stream.
 func (l *Loads) restore() error {
-	l.jobs.Remove(func(topic string) bool {
+	l.jobs.remove(func(topic string) bool {
 		topic, isAwaited := strings.CutSuffix(topic, awaitSuffix)
 		s := l.streams.byTopic[topic]
 		return s == nil || s.isDropped() || isAwaited && !l.hasScopes()
 	})
 
-	for _, job := range l.jobs.All() {
+	for _, job := range *l.jobs.jobs {
 		topic, isAwaited := strings.CutSuffix(job.Load.Topic, awaitSuffix)
 		s := l.streams.byTopic[topic]
 		if isAwaited {
@@ -407,7 +375,8 @@ func (l *Loads) restore() error {
 			continue
 		}
 
-		s.load = loadState{Load: job.Load, phase: loadQueued, rows: s.load.rows + job.Rows}
+		queued := queuedLoad{Load: job.Load, isRequired: job.SignalID == sourcedb.NewTableSignal}
+		s.load = loadState{queuedLoad: queued, phase: loadQueued, rows: s.load.rows + job.Rows}
 		if job.Load.Generation != 0 {
 			s.load.phase = loadSending
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
@@ -33,11 +33,11 @@ func newRunningCatalog(t *testing.T) *Catalog {
 	return c
 }
 
-func tenantTable(tenant int, table string, columns ...string) (v Version) {
-	v.Name = tablestream.Name{Namespace: fmt.Sprint("tenant", tenant), Table: table}
+func tenantTable(tenant int, table string, columns ...string) (v sourcedb.Version) {
+	v.ID, v.Table = sourcedb.TableID{Namespace: fmt.Sprint("tenant", tenant), Name: table}, &sourcedb.Table{}
 	for i, name := range columns {
-		column := tablestream.Column{ID: fmt.Sprint(i), Name: name, Schema: tablestream.Schema{Schema: connectapi.StringSchema}}
-		v.Columns = append(v.Columns, rules.Column{Column: column})
+		v.Columns = append(v.Columns, sourcedb.ColumnVersion{ID: fmt.Sprint(i), Name: name})
+		v.Table.Described = append(v.Table.Described, sourcedb.Column{Name: name, Schema: connectapi.StringSchema})
 	}
 	return v
 }
@@ -60,7 +60,7 @@ func TestANewTableIsComparedWithOneTableOfEachKind(t *testing.T) {
 func TestTheIndexesOfTheCatalogAgreeWithASearchOfAllTables(t *testing.T) {
 	for seed := range uint64(40) {
 		c, random := newRunningCatalog(t), rand.New(rand.NewPCG(seed, 0))
-		anyTable := func() Version {
+		anyTable := func() sourcedb.Version {
 			second := []string{"b", "c", "d"}[random.IntN(3)]
 			v := tenantTable(random.IntN(3), tenantTables[random.IntN(3)], []string{"a", second, "e"}[:1+random.IntN(3)]...)
 			v.IsGuessed = random.IntN(4) == 0
@@ -70,9 +70,9 @@ func TestTheIndexesOfTheCatalogAgreeWithASearchOfAllTables(t *testing.T) {
 		for range 40 {
 			switch v := anyTable(); random.IntN(6) {
 			case 0:
-				c.Drop(v.Name, 0)
+				c.Drop(v.ID.TableName(), 0)
 			case 1:
-				c.Rename(v.Name, anyTable().Name)
+				c.Rename(v.ID.TableName(), anyTable().ID.TableName())
 			case 2:
 				c.forgetOldTables()
 			default:
@@ -98,7 +98,7 @@ func TestTheIndexesOfTheCatalogAgreeWithASearchOfAllTables(t *testing.T) {
 
 func newCopy() *rules.Table {
 	v := tenantTable(0, "copy", "a", "b", "c", "d", "e")
-	return &rules.Table{Name: v.Name, Columns: v.Columns, MayBeCopy: true}
+	return &rules.Table{Name: v.ID.TableName(), Columns: tableread.ColumnsOf(&v, false), MayBeCopy: true}
 }
 
 // describeCopy returns a text that does not depend on the order in which a table has met its originals.
@@ -117,7 +117,7 @@ func describeCopy(t *rules.Table) string {
 func TestValidationCountsTheReplicatedTables(t *testing.T) {
 	var tables []*rules.Table
 	for tenant := range connectapi.MaxTables + 1 {
-		tables = append(tables, &rules.Table{Name: tenantTable(tenant, "t").Name})
+		tables = append(tables, &rules.Table{Name: tenantTable(tenant, "t").ID.TableName()})
 	}
 
 	all := settingsWith(t, `[{"match": "*"}]`)

@@ -4,37 +4,25 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
-
-// Omission is a table or a column that the rules match, but that the source does not send.
-type Omission struct {
-	Table  tablestream.Name
-	Column string // empty: the whole table
-	Reason string
-}
-
-func (o Omission) String() string {
-	return strings.TrimSuffix(o.Table.String()+"."+o.Column, ".")
-}
 
 // Omissions are those that a source has last reported, with the subjects of their conditions.
 type Omissions struct {
 	rules  *rules.Set
 	status *connectapi.Status
 
-	all   []Omission
+	all   []sourcedb.Omission
 	shown []connectapi.Subject
 }
 
 // Show replaces the list of what the source does not send. The status and the reports of verify name each entry.
-func (om *Omissions) Show(all []Omission) {
+func (om *Omissions) Show(all []sourcedb.Omission) {
 	if slices.Equal(all, om.all) {
 		return
 	}
@@ -54,9 +42,9 @@ func (om *Omissions) Show(all []Omission) {
 
 // describeOmissions returns conditions that name all omissions. A task has few conditions, so each names as many as fit
 // into its message. Its subject is the first of those.
-func describeOmissions(all []Omission) (conditions []connectapi.Condition) {
+func describeOmissions(all []sourcedb.Omission) (conditions []connectapi.Condition) {
 	const maxNameBytes = connectapi.MaxConditionBytes * 3 / 4
-	byReason := map[string][]Omission{}
+	byReason := map[string][]sourcedb.Omission{}
 	for _, o := range all {
 		byReason[o.Reason] = append(byReason[o.Reason], o)
 	}
@@ -70,7 +58,7 @@ func describeOmissions(all []Omission) (conditions []connectapi.Condition) {
 
 			conditions = append(conditions, connectapi.Condition{
 				Code:     streamformat.CodeNotReplicated,
-				Subject:  connectapi.Subject{Table: first.Table.String(), Column: first.Column},
+				Subject:  connectapi.Subject{Table: first.Table.TableName().String(), Column: first.Column},
 				Severity: connectapi.SeverityInfo,
 				Message:  fmt.Sprintf("%s %s not replicated, because %s", names, verb, reason),
 			})
@@ -97,7 +85,7 @@ func (om *Omissions) uncomparedColumns(s *tableStream) (exceptions []tablescan.E
 			}
 		}
 		for _, o := range om.all {
-			if o.Table == t.Name && o.Column != "" {
+			if o.Table.TableName() == t.Name && o.Column != "" {
 				add(o.Column, o.Reason)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
@@ -28,8 +29,8 @@ func newRuleKeyTable(t *testing.T, moreOfRule string) (*rules.Set, *sourceTable)
 }
 
 // rowWithOriginal returns a row in which "" stands for null.
-func rowWithOriginal(column int, loss tablestream.Loss, fields ...string) *rules.Row {
-	row := &rules.Row{}
+func rowWithOriginal(column int, loss tablestream.Loss, fields ...string) *sourcedb.Row {
+	row := &sourcedb.Row{}
 	for _, field := range fields {
 		if field == "" {
 			row.Data = connectapi.AppendNull(row.Data)
@@ -51,15 +52,15 @@ func TestAnEventGetsNoStandInAsItsKey(t *testing.T) {
 	w := &ChangeWriter{}
 
 	for name, err := range map[string]error{
-		"an insert": w.mirrorChange(table, &Change{After: standIn}, false, true),
-		"a delete":  w.mirrorChange(table, &Change{Before: standIn, IsBeforePartial: true}, true, false),
+		"an insert": w.mirrorChange(table, &sourcedb.Change{After: standIn}, false, true),
+		"a delete":  w.mirrorChange(table, &sourcedb.Change{Before: standIn, IsBeforePartial: true}, true, false),
 	} {
 		if err == nil || !strings.Contains(err.Error(), "column k of its key") {
 			t.Errorf("%s gives %v", name, err)
 		}
 	}
 
-	for name, row := range map[string]*rules.Row{
+	for name, row := range map[string]*sourcedb.Row{
 		"a stand-in outside the key": rowWithOriginal(1, tablestream.LossOfNumber, "1", ""),
 		"a key with a field":         rowWithOriginal(0, tablestream.LossOfBounds, "1", "1"),
 	} {

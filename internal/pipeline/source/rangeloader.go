@@ -11,10 +11,10 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
-	"github.com/penstockio/penstock/internal/pipeline/source/cascades"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
@@ -171,7 +171,7 @@ func (s *tableStream) estimateSize(db Database, scope *tablestream.Scope) (total
 	}
 
 	for i, name := range names {
-		size, err := db.EstimateSize(name)
+		size, err := db.EstimateSize(sourcedb.IDOf(name))
 		if err != nil && db.IsTransient(err) { // a reader finds out what else is wrong with the table
 			return tablescan.Size{}, err
 		}
@@ -210,13 +210,13 @@ func (s scheduledStream) Describe(topic string, scope *tablestream.Scope) (*load
 		spec.Joined = slices.DeleteFunc(s.documents.TablesOf(d), func(t *documents.Table) bool { return t.Err != nil })
 	}
 
-	var names []cascades.TableID // the stored digest is made of their JSON
+	var names []sourcedb.TableID // the stored digest is made of their JSON
 	var members []string
 	for _, i := range reads {
 		m := spec.Members[i]
-		names, members = append(names, cascadeID(m.Name)), append(members, m.Name.String())
-		spec.Members[i].Details, err = s.log.DescribeRanges(m.Name, m.Number)
-		if errors.Is(err, ErrNotReady) {
+		names, members = append(names, sourcedb.IDOf(m.Name)), append(members, m.Name.String())
+		spec.Members[i].Details, err = s.log.DescribeRanges(sourcedb.IDOf(m.Name), m.Number)
+		if errors.Is(err, sourcedb.ErrNotReady) {
 			return nil, nil
 		} else if err != nil {
 			return nil, err
@@ -236,20 +236,20 @@ func (s scheduledStream) Describe(topic string, scope *tablestream.Scope) (*load
 		d.WithVectors = stream.definition
 	}
 	if d.IsExact && spec.Polling == nil && scope == nil {
-		d.Share = s.log.PrepareSnapshot(refsOf(stream.members))
+		d.Share = s.log.PrepareSnapshot(numbersOf(stream.members))
 	}
 	d.Spec, err = json.Marshal(spec)
 	return d, err
 }
 
-func (s scheduledStream) HasPassed(p load.Place) (bool, error) {
+func (s scheduledStream) HasPassed(p sourcedb.Place) (bool, error) {
 	if p.Log != s.db.Place().Log {
-		return false, tableread.ErrOtherLog
+		return false, sourcedb.ErrOtherLog
 	}
 	return s.log.HasPassed(p), nil
 }
 
-func (s scheduledStream) Send(topic string, h streamformat.Header, snapshot *load.Place) {
+func (s scheduledStream) Send(topic string, h streamformat.Header, snapshot *sourcedb.Place) {
 	stream := s.streams.byTopic[topic]
 	if s.hashErr == nil {
 		s.hashErr = s.notePolledMark(stream, h)
@@ -295,12 +295,12 @@ func (s scheduledStream) NoteLoaded(topic string, targets []string) {
 }
 
 // cascadeIDs returns the IDs under which the cascades into a stream are queued. A merged table has one for each member.
-func (s *tableStream) cascadeIDs() (ids []cascades.TableID) {
+func (s *tableStream) cascadeIDs() (ids []sourcedb.TableID) {
 	if s.document != nil {
-		return []cascades.TableID{documentID(s.document)}
+		return []sourcedb.TableID{documentID(s.document)}
 	}
 	for _, member := range s.members {
-		ids = append(ids, cascadeID(member.Name))
+		ids = append(ids, sourcedb.IDOf(member.Name))
 	}
 	return ids
 }

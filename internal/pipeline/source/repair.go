@@ -10,11 +10,11 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
-	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
@@ -191,7 +191,7 @@ func (s *scanSession) repairSome(ctx context.Context, r *reads.Request, keys []t
 	defer w.end()
 
 	rows, size := repairedRows{}, 0
-	read := tableread.Request{NeedsStreamed: true, NeedsOriginals: w.encoder.KeyNeedsOriginals(), Filter: filter}
+	read := sourcedb.TableRead{NeedsStreamed: true, NeedsOriginals: w.encoder.KeyNeedsOriginals(), Filter: filter}
 	err = s.read(ctx, read, r.RowsPerSecond, func(encoded streamformat.Change, texts *tablescan.Row) error {
 		if size += len(encoded.Row) + len(encoded.Originals); size > maxRepairBytes && len(rows) > 0 {
 			return errRepairTooLarge
@@ -228,7 +228,7 @@ func (w *ChangeWriter) addRepair(
 ) (isAdded bool, _ error) {
 	d := s.definition
 	encodedKey, isValid := tablescan.EncodeKey(d, key)
-	e := Event{Operation: Update}
+	e := Event{Operation: sourcedb.Update}
 	if isValid {
 		e.Key = connectapi.NewValue(d.KeySchema(), encodedKey)
 	}
@@ -237,7 +237,7 @@ func (w *ChangeWriter) addRepair(
 	case change.Row != nil:
 		e.After = connectapi.NewValue(d.RowSchema(), change.Row)
 	case isValid:
-		change, e.Operation, e.Before = streamformat.Change{Op: streamformat.Delete, Row: encodedKey}, Delete, e.Key
+		change, e.Operation, e.Before = streamformat.Change{Op: streamformat.Delete, Row: encodedKey}, sourcedb.Delete, e.Key
 	default:
 		return false, nil
 	}

@@ -11,7 +11,7 @@ import (
 
 // requestQueue runs the requests of other goroutines on the task's goroutine, between two transactions of the log.
 type requestQueue struct {
-	jobs JobQueue
+	jobs jobQueue
 
 	streams *Streams
 
@@ -149,5 +149,5 @@ func (q *requestQueue) isDue(work *request, log Log) (isDue bool, err error) {
 		}
 		isDue = stream.document.Queue.HasPassed(*work.mark)
 	}
-	return isDue && q.jobs.IsEmpty(), err
+	return isDue && q.jobs.isEmpty(), err
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -60,7 +61,7 @@ func (d *dryRun) sampleValues(ctx context.Context, plan *plans.SourcePlan) {
 func (d *dryRun) readSample(ctx context.Context, s *sampler) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	emit := func(l *tableread.Layout, row *rules.Row) error {
+	emit := func(l *sourcedb.Table, row *sourcedb.Row) error {
 		err := s.add(l, row)
 		if err != nil {
 			cancel() // otherwise a driver may read the rest of the table
@@ -69,8 +70,8 @@ func (d *dryRun) readSample(ctx context.Context, s *sampler) error {
 	}
 
 	t := s.table
-	if prepare := d.inventory.PrepareRead; prepare != nil {
-		read, err := prepare(tableread.Request{Table: t.Name, Number: t.Number, ChunkRows: maxSampleRows})
+	if d.reader != nil {
+		read, err := d.reader.PrepareRead(sourcedb.TableRead{Table: sourcedb.IDOf(t.Name), Number: t.Number, ChunkRows: maxSampleRows})
 		if err != nil {
 			return err
 		}
@@ -87,9 +88,9 @@ func (d *dryRun) readSample(ctx context.Context, s *sampler) error {
 		return err
 	}
 
-	scan, first := opened.Scan(tableread.Request{}), tableread.Chunk{}
+	scan, first := opened.Scan(sourcedb.TableRead{}), sourcedb.Chunk{}
 	if len(opened.Key) > 0 {
-		if first.Last, err = scan.NextBound(nil, maxSampleRows); err != nil {
+		if first.Last, err = scan.NextBound(sourcedb.Chunk{}, maxSampleRows); err != nil {
 			return err
 		}
 	}
@@ -127,7 +128,7 @@ func newSampler(t *sourceTable, d *tablestream.Definition) *sampler {
 
 func (s *sampler) needsRows() bool { return len(s.columns) > 0 || !s.paths.IsDone() }
 
-func (s *sampler) add(l *tableread.Layout, row *rules.Row) error {
+func (s *sampler) add(l *sourcedb.Table, row *sourcedb.Row) error {
 	switch {
 	case s.rowsRead >= maxSampleRows || s.bytesRead >= maxSampleBytes || !s.needsRows():
 		return errSampleIsFull

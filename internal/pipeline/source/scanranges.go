@@ -4,13 +4,14 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 )
 
 // findKey returns the place of the nth row of a range, or with 0 that of the table's last row. It returns nil if there is none.
 func (s *scanSession) findKey(ctx context.Context, keys *tablescan.Range, n int) (*int64, error) {
-	read := tableread.Request{Range: keys}
+	read := sourcedb.TableRead{Range: keys}
 	switch {
 	case keys == nil || n < 0:
 		return nil, fmt.Errorf("the request for key %d needs a range, and a count that is not negative", n)
@@ -20,10 +21,11 @@ func (s *scanSession) findKey(ctx context.Context, keys *tablescan.Range, n int)
 		s.aimAtMember(&read, &s.members[0])
 	}
 	if read.RangeColumn == "" {
-		return nil, tableread.ErrNoRanges
+		return nil, sourcedb.ErrNoRanges
 	}
 
-	find, err := onStream(ctx, s, atOnce, func(_ context.Context, log Log, _ *tableStream) (tableread.KeyFunc, error) {
+	type findFunc = func(context.Context) (sourcedb.Bound, error)
+	find, err := onStream(ctx, s, atOnce, func(_ context.Context, log Log, _ *tableStream) (findFunc, error) {
 		return log.PrepareKeySearch(read, n)
 	})
 	if err != nil {
@@ -38,8 +40,8 @@ func (s *scanSession) findKey(ctx context.Context, keys *tablescan.Range, n int)
 }
 
 // aimAtMember completes a request for one of the source tables.
-func (s *scanSession) aimAtMember(read *tableread.Request, m *tableread.Member) {
-	read.Table, read.Number = m.Name, m.Number
+func (s *scanSession) aimAtMember(read *sourcedb.TableRead, m *tableread.Member) {
+	read.Table, read.Number = sourcedb.IDOf(m.Name), m.Number
 	s.nameSources(read, func(i int) string {
 		if column := m.Projection.SourceOf(i); column >= 0 {
 			return m.Columns[column].Name
@@ -49,13 +51,13 @@ func (s *scanSession) aimAtMember(read *tableread.Request, m *tableread.Member) 
 }
 
 // aimAtRoot completes a request for the root of the documents.
-func (s *scanSession) aimAtRoot(read *tableread.Request) {
+func (s *scanSession) aimAtRoot(read *sourcedb.TableRead) {
 	root := s.plan.Root()
-	read.Table, read.Number = root.Name, root.Number
+	read.Table, read.Number = sourcedb.IDOf(root.Name), root.Number
 	s.nameSources(read, s.plan.SourceOf)
 }
 
-func (s *scanSession) nameSources(read *tableread.Request, sourceOf func(column int) string) {
+func (s *scanSession) nameSources(read *sourcedb.TableRead, sourceOf func(column int) string) {
 	read.Sources = make([]string, len(s.definition.Columns))
 	for i := range read.Sources {
 		read.Sources[i] = sourceOf(i)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -228,7 +229,7 @@ func (s *scanSession) sendRows(ctx context.Context, r *reads.Request, out *reads
 		return nil, err
 	}
 
-	read := tableread.Request{
+	read := sourcedb.TableRead{
 		NeedsStreamed:  r.Op == reads.OpRows,
 		NeedsOriginals: tablescan.HasForms(s.limits),
 		Filter:         filter,
@@ -243,7 +244,7 @@ func (s *scanSession) sendRows(ctx context.Context, r *reads.Request, out *reads
 
 // read calls each with the replicated rows that pass a filter, both encoded and as texts.
 func (s *scanSession) read(
-	ctx context.Context, read tableread.Request, rowsPerSecond int, each func(streamformat.Change, *tablescan.Row) error,
+	ctx context.Context, read sourcedb.TableRead, rowsPerSecond int, each func(streamformat.Change, *tablescan.Row) error,
 ) error {
 	read.ChunkRows = reads.ChunkRows(rowsPerSecond)
 	if s.engine.scheduler.Comparisons.MayBeCompared(s.topic) { // the target has skipped changes, which only this read can bring back
@@ -275,7 +276,7 @@ func (s *scanSession) read(
 	var encoded streamformat.Change
 	for i := range s.members {
 		m := &s.members[i]
-		err := s.readMember(ctx, read, m, func(t *tableread.Layout, row *rules.Row) (err error) {
+		err := s.readMember(ctx, read, m, func(t *sourcedb.Table, row *sourcedb.Row) (err error) {
 			pace.Wait(ctx)
 			if !m.Fits(t) {
 				return tablescan.ErrChanged
@@ -298,16 +299,16 @@ func (s *scanSession) read(
 }
 
 // readMember reads one source table. If the database refuses the values of a lookup, it reads all rows.
-func (s *scanSession) readMember(ctx context.Context, read tableread.Request, m *tableread.Member, emit tableread.Emit) error {
+func (s *scanSession) readMember(ctx context.Context, read sourcedb.TableRead, m *tableread.Member, emit tableread.Emit) error {
 	s.aimAtMember(&read, m)
-	run, err := onStream(ctx, s, atOnce, func(_ context.Context, log Log, _ *tableStream) (tableread.Func, error) {
+	run, err := onStream(ctx, s, atOnce, func(_ context.Context, log Log, _ *tableStream) (sourcedb.ReadFunc, error) {
 		return log.PrepareRead(read)
 	})
 	if err != nil {
 		return err
 	}
 
-	if err = run(ctx, emit); errors.Is(err, tableread.ErrLookupRefused) && read.Filter != nil {
+	if err = run(ctx, emit); errors.Is(err, sourcedb.ErrLookupRefused) && read.Filter != nil {
 		read.Filter = nil
 		return s.readMember(ctx, read, m, emit)
 	}
@@ -315,7 +316,7 @@ func (s *scanSession) readMember(ctx context.Context, read tableread.Request, m 
 }
 
 // readDocuments is the part of read that is for documents.
-func (s *scanSession) readDocuments(ctx context.Context, read tableread.Request, each tableread.EmitDocument) error {
+func (s *scanSession) readDocuments(ctx context.Context, read sourcedb.TableRead, each tableread.EmitDocument) error {
 	s.aimAtRoot(&read)
 
 	var plan *documents.Plan // it may be newer than the session's, with the same definition
@@ -323,7 +324,7 @@ func (s *scanSession) readDocuments(ctx context.Context, read tableread.Request,
 	var leftOut *documents.LeftOut
 	var reader tableread.JoinReader
 	defer reader.Close()
-	readRoots, err := onStream(ctx, s, atOnce, func(_ context.Context, log Log, stream *tableStream) (tableread.Func, error) {
+	readRoots, err := onStream(ctx, s, atOnce, func(_ context.Context, log Log, stream *tableStream) (sourcedb.ReadFunc, error) {
 		e, d := s.engine, stream.document
 		reader.Open, plan, builder = e.documents.reader.Open, d.Plan, d.Plan.NewBuilder(&reader)
 		leftOut = d.LeftOut
@@ -341,7 +342,7 @@ func (s *scanSession) readDocuments(ctx context.Context, read tableread.Request,
 	builder.LeftOut = documents.NewLeftOut(documents.LeftOutKeys{}, nil)
 	err = tableread.Documents(ctx, plan, builder, readRoots, each)
 	leftOut.Add(builder.LeftOut.Keys())
-	if errors.Is(err, tableread.ErrLookupRefused) && read.Filter != nil {
+	if errors.Is(err, sourcedb.ErrLookupRefused) && read.Filter != nil {
 		read.Filter = nil
 		return s.readDocuments(ctx, read, each)
 	}

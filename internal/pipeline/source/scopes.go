@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
@@ -18,17 +19,6 @@ import (
 // Rows that change without the log saying so give a stream another epoch, for which a sink needs all rows. If the stream knows
 // that only some partitions or some of its merged tables have changed, it sends their scope with both epochs. A sink that has the
 // former epoch then needs only that scope. The source stores nothing for this: whoever misses the record resyncs all rows.
-
-// PartitionChange says that some partitions of a table have other rows, for which the log has no changes.
-type PartitionChange struct {
-	// Bounds has at least the old and the new rows of the partitions. Its Column is an ID in the table's version, or empty
-	// if the bounds are not known.
-	Bounds tablestream.Scope
-	Reason string // for users
-
-	HasGap     bool // the log lacks inserts, updates or deletes, which a history would have kept
-	IsOptional bool // see [streamformat.Header]
-}
 
 // rescoping is a change of a stream's epoch that concerns only some rows.
 type rescoping struct {
@@ -52,7 +42,7 @@ func (set *Streams) takesScopes(s *tableStream) bool {
 }
 
 // RewritePartitions is like Rewrite, but the sinks ask only for the rows of some partitions if they can.
-func (set *Streams) RewritePartitions(name tablestream.Name, number uint32, c PartitionChange) {
+func (set *Streams) RewritePartitions(name tablestream.Name, number uint32, c sourcedb.PartitionChange) {
 	t := set.tables.find(name, number)
 	if t == nil || t.stream == nil {
 		return
@@ -98,7 +88,7 @@ func (set *Streams) rescope(t *sourceTable, r rescoping) {
 
 // shard returns the value of _shard in the rows of a merged table.
 func (t *sourceTable) shard() string {
-	field, _ := t.projection.AppendColumns(nil, &rules.Row{}, []int{0}) // it is a constant
+	field, _ := t.projection.AppendColumns(nil, &sourcedb.Row{}, []int{0}) // it is a constant
 	in := connectapi.NewReader(field)
 	return string(in.Bytes())
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
@@ -40,7 +41,7 @@ type Streams struct {
 	loads     loadControl
 	statuses  interface{ noteRedefined() }
 	cascades  interface {
-		MissChanges(tablestream.Name, Operation)
+		MissChanges(tablestream.Name, sourcedb.Operation)
 	}
 
 	byTopic     map[string]*tableStream
@@ -281,7 +282,7 @@ func (set *Streams) drop(s *tableStream) {
 
 // refresh makes the definition of a stream, and pauses it or queues its load if its tables call for that.
 func (set *Streams) refresh(s *tableStream) {
-	wasFlowing := s.isFlowing() || s.hasOtherMembers && s.obstacle.cause == "" && !s.load.IsRequired
+	wasFlowing := s.isFlowing() || s.hasOtherMembers && s.obstacle.cause == "" && !s.load.isRequired
 	definition, base, problem := set.applyRules(s)
 	problem = cmp.Or(problem, s.failure.obstacle)
 
@@ -486,7 +487,7 @@ func (set *Streams) NeedsWholeRows(name tablestream.Name, number uint32) bool {
 
 // KeyOf returns the columns of a table's key after the rules, and a function that encodes it. Both are nil if the table has no
 // key, or is not replicated.
-func (set *Streams) KeyOf(name tablestream.Name) (columns []string, encode func([]byte, *rules.Row) ([]byte, bool, error)) {
+func (set *Streams) KeyOf(name tablestream.Name) (columns []string, encode func([]byte, *sourcedb.Row) ([]byte, bool, error)) {
 	t := set.tables.find(name, 0)
 	if t == nil || t.stream == nil || t.projection == nil {
 		return nil, nil
@@ -501,7 +502,7 @@ func (set *Streams) KeyOf(name tablestream.Name) (columns []string, encode func(
 	}
 
 	p := alone.Projections[0]
-	return columns, func(dst []byte, row *rules.Row) ([]byte, bool, error) {
+	return columns, func(dst []byte, row *sourcedb.Row) ([]byte, bool, error) {
 		if matches, err := p.Matches(row); !matches {
 			return dst, false, err
 		}

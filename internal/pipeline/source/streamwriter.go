@@ -5,6 +5,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/outbox"
@@ -13,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
-// The position of a record is made of a [load.Place], and of a number that orders the records there:
+// The position of a record is made of a [sourcedb.Place], and of a number that orders the records there:
 //
 //	in a transaction    era<<32 | file,  2*offset + 1,  8*index + slot
 //	between two         era<<32 | file,  2*offset,      microseconds since 1970
@@ -81,7 +82,7 @@ type pendingRows struct {
 
 // enterLog starts a new era if a place is in a new log, so that its positions sort after all earlier ones. It reports
 // whether the new log replaces a known one.
-func (w *streamWriter) enterLog(place load.Place) bool {
+func (w *streamWriter) enterLog(place sourcedb.Place) bool {
 	if place.Log == w.state.Log || place.Log == "" {
 		return false
 	}
@@ -93,7 +94,7 @@ func (w *streamWriter) enterLog(place load.Place) bool {
 	return isOther
 }
 
-func (w *streamWriter) fileOf(place load.Place) uint64 {
+func (w *streamWriter) fileOf(place sourcedb.Place) uint64 {
 	return uint64(w.state.Era)<<32 | uint64(place.File)
 }
 

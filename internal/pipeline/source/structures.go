@@ -11,6 +11,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
@@ -41,14 +42,6 @@ const (
 	maxTablesPerStep = 200
 )
 
-// StructureReader describes the full schema of tables. cdc.StructureReader has the contract of its methods.
-type StructureReader interface {
-	ReadStructures(tables []TableRef) ([]*tablestream.Structure, error)
-	CatalogVersion() (string, error)
-	ReadSequences(tables []TableRef) ([]tablescan.Sequence, error)
-	ListOtherObjects(tables []TableRef) ([]Omission, error)
-}
-
 // structurePhase says whether the change stream has caught up with the indexes and constraints that were last read for a table.
 // They are read from the source's catalog, which is usually newer than the stream's position.
 type structurePhase uint8
@@ -74,7 +67,7 @@ type Structures struct {
 
 	tables  *Catalog
 	streams *Streams
-	reader  StructureReader
+	reader  sourcedb.StructureReader
 
 	hasBegun bool
 	due      map[*sourceTable]bool // to be read

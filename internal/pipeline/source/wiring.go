@@ -15,7 +15,7 @@ func New(c Config) *Engine {
 		rules:     c.Settings.Rules,
 		host:      c.Host,
 		outbox:    c.Outbox,
-		jobs:      c.Jobs,
+		jobs:      jobQueue{c.Jobs},
 		db:        c.Database,
 		status:    c.Status,
 		logger:    c.Logger,
@@ -103,7 +103,7 @@ func (e *Engine) addFeatures(c Config) {
 
 // addControls makes the parts that the loop and the source drive.
 func (e *Engine) addControls(c Config) {
-	e.requests = &requestQueue{jobs: c.Jobs, streams: e.streams, arriving: make(chan *request)}
+	e.requests = &requestQueue{jobs: jobQueue{c.Jobs}, streams: e.streams, arriving: make(chan *request)}
 	e.Statuses = &StatusTable{
 		rules:     c.Settings.Rules,
 		scheduler: e.scheduler,
@@ -116,7 +116,7 @@ func (e *Engine) addControls(c Config) {
 	}
 
 	e.loads = &Loads{
-		jobs:      c.Jobs,
+		jobs:      jobQueue{c.Jobs},
 		logger:    c.Logger,
 		scheduler: e.scheduler,
 		settings:  c.Settings,
@@ -130,7 +130,7 @@ func (e *Engine) addControls(c Config) {
 
 	e.Barriers = &Barriers{
 		outbox:     c.Outbox,
-		jobs:       c.Jobs,
+		jobs:       jobQueue{c.Jobs},
 		state:      e.state,
 		streams:    e.streams,
 		structures: e.Structures,

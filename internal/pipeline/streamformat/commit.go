@@ -16,7 +16,7 @@ const CommitsTopicSuffix = ".commits"
 // commitMagic begins each [Commit]. Its last byte is the version of the format.
 const commitMagic = "\x00PTC\x01"
 
-// Commit says which tables have got records since the commit before it. A source with [Transactional] consistency sends one after
+// Commit says which tables have got records since the commit before it. A source with streamspec.Transactional consistency sends one after
 // each batch of records, into a topic of its own. The topics of the tables have no order among each other, so only the commits tell
 // a sink when it has all of a transaction.
 type Commit struct {

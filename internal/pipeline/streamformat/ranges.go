@@ -74,7 +74,7 @@ type Receipt struct {
 	Originals      []string `json:"originals,omitempty"`
 	LacksOriginals bool     `json:"lacks_originals,omitempty"`
 
-	HasInvalidDates bool `json:"invalid_dates,omitempty"` // a value has [LossOfDate]
+	HasInvalidDates bool `json:"invalid_dates,omitempty"` // a value has [tablestream.LossOfDate]
 
 	// Attempt tells the table that has the rows from one that the sink has created again for the same load. 0: unknown.
 	Attempt int64 `json:"attempt,omitempty"`

@@ -38,7 +38,7 @@ type Kind string
 // The kinds of records.
 const (
 	Changes   Kind = "changes"    // Data has changes of rows, see [AppendChange]
-	Describe  Kind = "describe"   // only the definition, the barrier and a [Structure] in Data count
+	Describe  Kind = "describe"   // only the definition, the barrier and a [tablestream.Structure] in Data count
 	Truncate  Kind = "truncate"   // all rows are gone
 	Invalid   Kind = "invalid"    // changes are missing before this record, so replicas need a load
 	Drop      Kind = "drop"       // the table is gone, or is no longer replicated
@@ -106,7 +106,7 @@ type Header struct {
 	// never a repeat.
 	FollowsGap bool `json:"gap,omitempty"`
 
-	// HidingID is the ID of the [Hiding] of the source's rules, if it has one.
+	// HidingID is the ID of the streamspec.Hiding of the source's rules, if it has one.
 	HidingID string `json:"hiding,omitempty"`
 
 	// Hidden is set in a Describe if the rules hide columns of the table, or add vectors. It is a digest of those rules.
@@ -123,10 +123,10 @@ type Header struct {
 	// Commit is the number of the [Commit] that lists the record, or 0 if none does.
 	Commit int64 `json:"commit,omitempty"`
 
-	// HasOriginals says that some changes have [Originals], or that they follow each row of a Block.
+	// HasOriginals says that some changes have [tablestream.Originals], or that they follow each row of a Block.
 	HasOriginals bool `json:"originals,omitempty"`
 
-	// SendsOriginals says that the source had [OriginalsKey] set, so a row without originals needs none.
+	// SendsOriginals says that the source had streamspec.OriginalsKey set, so a row without originals needs none.
 	SendsOriginals bool `json:"sends_originals,omitempty"`
 
 	// MayRepeatKeys is true if only a rule names the key of the changes, so that an insert may have the key of another row.
@@ -136,7 +136,7 @@ type Header struct {
 	// change will delete these rows. A sink may ignore it.
 	HasNewRows bool `json:"new_rows,omitempty"`
 
-	// Details describes the changes further, if the source has [DetailsKey].
+	// Details describes the changes further, if the source has streamspec.DetailsKey.
 	Details Details `json:"details,omitempty"`
 
 	// Unchanged has the [Change.Unchanged] of the changes. A sink may ignore it.
@@ -254,7 +254,7 @@ type Change struct {
 	Op       Op
 	Position Position
 
-	// Row is an encoded struct of [Definition.RowSchema]. For a delete in a table with a key it is one of [Definition.KeySchema].
+	// Row is an encoded struct of [tablestream.Definition.RowSchema]. For a delete in a table with a key it is one of [tablestream.Definition.KeySchema].
 	Row []byte
 
 	// Unavailable has the indexes of the columns whose values an update has not changed, and which the source has left out. Row

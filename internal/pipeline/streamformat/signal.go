@@ -61,5 +61,5 @@ const (
 // The codes of a sink's conditions about a table whose cells do not hold some values.
 const (
 	CodeValuesInOriginals = "values-in-originals" // information: its rows keep those values
-	CodeReplacedAsAllowed = "replaced-as-allowed" // a warning: it replaces them because of [AllowReplacedKey]
+	CodeReplacedAsAllowed = "replaced-as-allowed" // a warning: it replaces them because of streamspec.AllowReplacedKey
 )

@@ -60,12 +60,12 @@ var allowed = map[string][]string{
 
 	// The engines run in plugins. They know neither the worker nor the pipeline's file, nor each other.
 	"internal/pipeline":         {"connect-api"},
-	"internal/pipeline/source":  {"connect-api"},
+	"internal/pipeline/source":  {"connect-api", "internal/plugin/wire"},
 	"internal/pipeline/sink":    {"connect-api"},
 	"internal/pipeline/polling": {"connect-api", "internal/pipeline/source"},
 
 	// The toolkits of the SDK drive the engines, and know no connector.
-	"connect-api/cdc":                {"internal/plugin/wire", "connect-api", "internal/pipeline/source"},
+	"connect-api/cdc":                {"connect-api", "internal/pipeline/source"},
 	"connect-api/tablesource":        {"connect-api", "internal/pipeline/source", "internal/pipeline/polling"},
 	"connect-api/replica":            {"connect-api", "internal/pipeline/sink"},
 	"connect-api/tabletarget":        {"connect-api", "internal/pipeline/sink"},
@@ -223,6 +223,7 @@ func TestTheEnginesLieBetweenTwoPartsOfTheSDK(t *testing.T) {
 
 			switch {
 			case isIn(from, "internal/pipeline/sink") && to == "connect-api/replica": // it declares what a target implements
+			case isIn(from, "internal/pipeline/source") && to == "connect-api/sourcedb": // it declares what a source implements
 			case isIn(from, "internal/pipeline/source", "internal/pipeline/sink") && isIn(to, "connect-api") && !slices.Contains(sdkBelowEngines, to):
 				t.Errorf("%s imports %s, which is not below the engines", from, to)
 			case slices.Contains(sdkBelowEngines, from) && isIn(to, "internal/pipeline"):

@@ -10,6 +10,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/polling"
 	"github.com/penstockio/penstock/internal/wait"
 )
@@ -18,8 +19,11 @@ const namespace = "db"
 
 var columnNames = []string{"id", "excluded", "plain", "masked", "note"}
 
-func idOf(table string) cdc.TableID  { return cdc.TableID{Namespace: namespace, Name: table} }
-func placeAt(position int) cdc.Place { return cdc.Place{Log: "log", Offset: uint64(position)} }
+func idOf(table string) sourcedb.TableID { return sourcedb.TableID{Namespace: namespace, Name: table} }
+
+func placeAt(position int) sourcedb.Place {
+	return sourcedb.Place{Log: "log", Offset: uint64(position)}
+}
 
 func keyOf(table string) []string {
 	if table == keyless {
@@ -29,12 +33,12 @@ func keyOf(table string) []string {
 }
 
 // encode returns nil for a nil row.
-func (r *sourceRow) encode() *cdc.Row {
+func (r *sourceRow) encode() *sourcedb.Row {
 	if r == nil {
 		return nil
 	}
 
-	row := &cdc.Row{Data: connectapi.AppendInt(nil, int64(r.id))}
+	row := &sourcedb.Row{Data: connectapi.AppendInt(nil, int64(r.id))}
 	row.Ends = append(row.Ends, len(row.Data))
 	for _, text := range []string{"secret", strconv.Itoa(r.plain), "secret", strconv.Itoa(r.note)} {
 		row.Data = connectapi.AppendString(row.Data, text)
@@ -47,15 +51,15 @@ func (r *sourceRow) encode() *cdc.Row {
 type plugin struct {
 	db       *database
 	settings *cdc.Settings
-	tables   map[string]*cdc.Table
+	tables   map[string]*sourcedb.Table
 }
 
 // newConnector returns the connector for one task or one reader. It polls if its configuration asks for that.
 func newConnector(db *database, config map[string]string) (c connectapi.Source[map[string]string], _ error) {
-	p := &plugin{db: db, tables: map[string]*cdc.Table{}}
+	p := &plugin{db: db, tables: map[string]*sourcedb.Table{}}
 	c.Open = p.startTask
 	c.OpenScanner = func(context.Context, map[string]string) (connectapi.Scanner, error) {
-		open := func(context.Context, *cdc.Status) (cdc.RangeSession, error) { return &session{plugin: p}, nil }
+		open := func(context.Context, *cdc.Status) (sourcedb.RangeSession, error) { return &session{plugin: p}, nil }
 		return p.settings.NewSession(open, nil), nil
 	}
 
@@ -77,9 +81,9 @@ func (p *plugin) configure(config map[string]string) error {
 		return err
 	}
 
-	columns := []cdc.Column{{Name: columnNames[0], Schema: connectapi.Int64Schema}}
+	columns := []sourcedb.Column{{Name: columnNames[0], Schema: connectapi.Int64Schema}}
 	for _, name := range columnNames[1:] {
-		columns = append(columns, cdc.Column{Name: name, Schema: connectapi.StringSchema})
+		columns = append(columns, sourcedb.Column{Name: name, Schema: connectapi.StringSchema})
 	}
 	for _, name := range tableNames {
 		selection := p.settings.Select(idOf(name), columnNames, keyOf(name), nil)
@@ -90,11 +94,11 @@ func (p *plugin) configure(config map[string]string) error {
 	return nil
 }
 
-func (*plugin) Classify(err error) cdc.Failure {
+func (*plugin) Classify(err error) sourcedb.Failure {
 	if errors.Is(err, errAway) {
-		return cdc.Transient
+		return sourcedb.Transient
 	}
-	return cdc.Fatal
+	return sourcedb.Fatal
 }
 
 // task follows the log. It is the [cdc.Database], its stream and its snapshots, which only define the tables.
@@ -122,16 +126,16 @@ func (p *plugin) startTask(
 	return t.driver, nil
 }
 
-func (*task) Connect(context.Context) error             { return nil }
-func (*task) Disconnect()                               {}
-func (*task) Close()                                    {}
-func (*task) Tables() ([]cdc.TableID, error)            { return nil, nil }
-func (*task) SnapshotSource(cdc.TableID, string) []byte { return nil }
-func (*task) Plan(context.Context) (cdc.Plan, error)    { return cdc.Plan{}, errors.ErrUnsupported }
-func (*task) Lag(map[string]float64) (cdc.Lag, error)   { return cdc.Lag{}, nil }
-func (*task) EstimateRows(cdc.TableID) (int64, error)   { return estimatedRows, nil }
-func (t *task) Position() string                        { return strconv.Itoa(t.position) }
-func (t *task) Place() cdc.Place                        { return placeAt(max(t.position, 0)) }
+func (*task) Connect(context.Context) error                  { return nil }
+func (*task) Disconnect()                                    {}
+func (*task) Close()                                         {}
+func (*task) Tables() ([]sourcedb.TableID, error)            { return nil, nil }
+func (*task) SnapshotSource(sourcedb.TableID, string) []byte { return nil }
+func (*task) Plan(context.Context) (cdc.Plan, error)         { return cdc.Plan{}, errors.ErrUnsupported }
+func (*task) Lag(map[string]float64) (cdc.Lag, error)        { return cdc.Lag{}, nil }
+func (*task) EstimateRows(sourcedb.TableID) (int64, error)   { return estimatedRows, nil }
+func (t *task) Position() string                             { return strconv.Itoa(t.position) }
+func (t *task) Place() sourcedb.Place                        { return placeAt(max(t.position, 0)) }
 
 func (t *task) Follow(_ context.Context, run func(cdc.Stream) error) error { return run(t) }
 func (t *task) NextSnapshot(context.Context) (cdc.Snapshot, error)         { return t, nil }
@@ -150,9 +154,9 @@ func (t *task) Checkpoint() cdc.Checkpoint {
 
 func (t *task) DefineTables() error {
 	for _, name := range tableNames {
-		v := cdc.Version{ID: idOf(name), Table: t.tables[name], Key: keyOf(name)}
+		v := sourcedb.Version{ID: idOf(name), Table: t.tables[name], Key: keyOf(name)}
 		for _, column := range columnNames {
-			v.Columns = append(v.Columns, cdc.ColumnVersion{ID: column, Name: column})
+			v.Columns = append(v.Columns, sourcedb.ColumnVersion{ID: column, Name: column})
 		}
 		t.driver.Replicator().Define(v)
 	}
@@ -172,7 +176,7 @@ func (t *task) ReadNext(ctx context.Context, patience time.Duration) error {
 	}
 
 	next := unread[0]
-	c := cdc.Change{Table: t.tables[next.table], Before: next.before.encode(), After: next.after.encode()}
+	c := sourcedb.Change{Table: t.tables[next.table], Before: next.before.encode(), After: next.after.encode()}
 	c.Operation = cdc.OperationOf(c.Before, c.After)
 	t.driver.Replicator().At(t.Place(), 0, time.Now())
 	t.driver.Writer().AddChange(&c)
@@ -181,17 +185,17 @@ func (t *task) ReadNext(ctx context.Context, patience time.Duration) error {
 	return nil
 }
 
-func (t *task) PrepareSnapshot([]uint32) cdc.ShareFunc {
-	return func(ctx context.Context) (string, cdc.Place, error) {
+func (t *task) PrepareSnapshot([]uint32) sourcedb.ShareFunc {
+	return func(ctx context.Context) (string, sourcedb.Place, error) {
 		if t.db.has(lostSnapshot, 5) {
-			return "", cdc.Place{}, errAway
+			return "", sourcedb.Place{}, errAway
 		}
 		name, position := t.db.share(ctx)
 		return name, placeAt(position), nil
 	}
 }
 
-// session is the [cdc.RangeSession].
+// session is the [sourcedb.RangeSession].
 type session struct {
 	*plugin
 	view view // of its transaction
@@ -200,27 +204,27 @@ type session struct {
 func (*session) End() error { return nil }
 func (*session) Close()     {}
 
-func (s *session) Open(_ context.Context, t cdc.RangeTable) (cdc.RangeScan, error) {
+func (s *session) Open(_ context.Context, t sourcedb.RangeTable) (sourcedb.RangeScan, error) {
 	return s.scanOf(t.ID.Name), nil
 }
 
-func (s *session) scanOf(table string) cdc.RangeScan {
-	return cdc.RangeScan{Scan: scan{s, table}, Order: strings.Join(keyOf(table), ","), Rows: rowsPerRange}
+func (s *session) scanOf(table string) sourcedb.RangeScan {
+	return sourcedb.RangeScan{Scan: scan{s, table}, Order: strings.Join(keyOf(table), ","), Rows: rowsPerRange}
 }
 
-func (s *session) Begin(ctx context.Context, _ cdc.RangeScan) (cdc.Place, error) {
+func (s *session) Begin(ctx context.Context, _ sourcedb.RangeScan) (sourcedb.Place, error) {
 	return s.BeginExact(ctx, nil)
 }
 
-func (s *session) BeginExact(context.Context, []cdc.RangeScan) (cdc.Place, error) {
+func (s *session) BeginExact(context.Context, []sourcedb.RangeScan) (sourcedb.Place, error) {
 	s.view = s.db.view()
 	return placeAt(s.view.position), nil
 }
 
-func (s *session) BeginIn(_ context.Context, name string, _ cdc.RangeScan) error {
+func (s *session) BeginIn(_ context.Context, name string, _ sourcedb.RangeScan) error {
 	var shared *view
 	if s.db.locked(func() { shared = s.db.snapshots[numberOf(name)] }); shared == nil || s.db.has(lostSnapshot, 10) {
-		return cdc.ErrSnapshotLost
+		return sourcedb.ErrSnapshotLost
 	}
 	s.view = *shared
 	s.db.note(inSharedSnapshot)
@@ -247,7 +251,7 @@ func (s polledSession) Describe(_ context.Context, o polling.Object) (*polling.T
 	return t, nil
 }
 
-func (s polledSession) Begin(context.Context, ...cdc.Scan) error {
+func (s polledSession) Begin(context.Context, ...sourcedb.Scan) error {
 	s.view = s.db.view()
 	return nil
 }
@@ -260,7 +264,7 @@ const (
 	estimatedRows, estimatedBytes = 1_000_000, 16 << 20
 )
 
-// scan is a [cdc.HeapScan] and a [cdc.ColumnScan].
+// scan is a [sourcedb.HeapScan] and a [sourcedb.ColumnScan].
 type scan struct {
 	*session
 	table string
@@ -272,10 +276,10 @@ func numberOf(text string) int {
 }
 
 // rowsIn returns the rows of a chunk, in the order that its kind asks for.
-func rowsIn(all []sourceRow, c cdc.Chunk) (rows []sourceRow) {
+func rowsIn(all []sourceRow, c sourcedb.Chunk) (rows []sourceRow) {
 	for i, row := range all {
 		at := row.id
-		if c.Kind == cdc.PageRange {
+		if c.Kind == sourcedb.PageRange {
 			at = i/rowsPerPage + 1
 		}
 		if (c.After == nil || at > numberOf(c.After[0])) && (c.Last == nil || at <= numberOf(c.Last[0])) {
@@ -283,43 +287,43 @@ func rowsIn(all []sourceRow, c cdc.Chunk) (rows []sourceRow) {
 		}
 	}
 
-	if c.Kind == cdc.KeyRange || c.Kind == cdc.SortedKeyRange {
+	if c.Kind == sourcedb.KeyRange || c.Kind == sourcedb.SortedKeyRange {
 		slices.SortFunc(rows, func(a, b sourceRow) int { return a.id - b.id })
 	}
 	return rows
 }
 
-func (s scan) Table() *cdc.Table { return s.tables[s.table] }
+func (s scan) Table() *sourcedb.Table { return s.tables[s.table] }
 
-func (s scan) keysAfter(bound cdc.Bound) (keys [][]string) {
-	for _, row := range rowsIn(s.db.view().tables[s.table], cdc.Chunk{After: bound}) {
+func (s scan) keysAfter(bound sourcedb.Bound) (keys [][]string) {
+	for _, row := range rowsIn(s.db.view().tables[s.table], sourcedb.Chunk{After: bound}) {
 		keys = append(keys, []string{strconv.Itoa(row.id)})
 	}
 	return keys
 }
 
-func (s scan) NextBound(within cdc.Chunk, rows int) (cdc.Bound, error) {
+func (s scan) NextBound(within sourcedb.Chunk, rows int) (sourcedb.Bound, error) {
 	if keys := s.keysAfter(within.After); s.table != keyless && len(keys) > rows {
 		return keys[rows-1], nil
 	}
 	return nil, nil
 }
 
-func (s scan) Measure() (cdc.Heap, error) {
+func (s scan) Measure() (sourcedb.Heap, error) {
 	rows := int64(len(s.db.view().tables[s.table]))
-	return cdc.Heap{Rows: rows, Bytes: estimatedBytes, Pages: rows/rowsPerPage + 1}, nil
+	return sourcedb.Heap{Rows: rows, Bytes: estimatedBytes, Pages: rows/rowsPerPage + 1}, nil
 }
 
-func (s scan) SampleKeys(after []string) (none cdc.KeySample, _ error) {
+func (s scan) SampleKeys(after []string) (none sourcedb.KeySample, _ error) {
 	if s.table != scattered {
 		return none, nil
 	}
 	keys := s.keysAfter(after)
-	return cdc.KeySample{Keys: keys, Rows: int64(len(keys)), Bytes: estimatedBytes}, nil
+	return sourcedb.KeySample{Keys: keys, Rows: int64(len(keys)), Bytes: estimatedBytes}, nil
 }
 
-func (s scan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.Row) error) error {
-	isLarge := c.Kind == cdc.UnorderedKeyRange || c.Kind == cdc.SortedKeyRange
+func (s scan) Read(ctx context.Context, c sourcedb.Chunk, emit func(*sourcedb.Table, *sourcedb.Row) error) error {
+	isLarge := c.Kind == sourcedb.UnorderedKeyRange || c.Kind == sourcedb.SortedKeyRange
 	if isLarge && c.Last != nil {
 		s.db.note(inLargeRanges)
 	}
@@ -329,7 +333,7 @@ func (s scan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.
 			return errAway
 		}
 		if isLarge && s.db.has(lockRequest, 10) {
-			return &cdc.WaitError{Reason: "another session waits for the table"}
+			return &sourcedb.WaitError{Reason: "another session waits for the table"}
 		}
 		if err := emit(s.Table(), row.encode()); err != nil {
 			return err
@@ -340,9 +344,9 @@ func (s scan) Read(ctx context.Context, c cdc.Chunk, emit func(*cdc.Table, *cdc.
 
 // ReadColumns fills the vectors. It encodes some rows instead, as a source does at an unusual value.
 func (s scan) ReadColumns(
-	ctx context.Context, c cdc.Chunk, out *cdc.ColumnOutput, emit func(*cdc.Table, *cdc.Row) error,
+	ctx context.Context, c sourcedb.Chunk, out *sourcedb.ColumnOutput, emit func(*sourcedb.Table, *sourcedb.Row) error,
 ) error {
-	return s.Read(ctx, c, func(t *cdc.Table, row *cdc.Row) error {
+	return s.Read(ctx, c, func(t *sourcedb.Table, row *sourcedb.Row) error {
 		isComplete := true
 		for i, v := range out.Vectors {
 			isComplete = isComplete && !s.db.has(unusualValue, 15) && (v == nil || v.AppendField(row.Value(i)))

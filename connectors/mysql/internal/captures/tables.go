@@ -5,6 +5,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/config"
@@ -33,7 +34,7 @@ type Tables struct {
 type Capture struct {
 	Definition *schema.Table
 	Values     *values.Table
-	Events     *cdc.Table
+	Events     *sourcedb.Table
 }
 
 // NewTables returns the tables of a task that has no catalog yet. source is the schema of the source block.
@@ -143,7 +144,7 @@ func NewCapture(
 		return nil, fmt.Errorf("table %s: %w", definition.ID, err)
 	}
 
-	columns := make([]cdc.Column, len(selection.Columns))
+	columns := make([]sourcedb.Column, len(selection.Columns))
 	for i, columnSchema := range reader.Schemas() {
 		columns[i] = describeColumn(&definition.Columns[selection.Columns[i]], columnSchema)
 	}
@@ -154,8 +155,8 @@ func NewCapture(
 	return &Capture{Definition: definition, Values: reader, Events: events}, nil
 }
 
-func describeColumn(column *schema.Column, columnSchema *connectapi.Schema) cdc.Column {
-	described := cdc.Column{
+func describeColumn(column *schema.Column, columnSchema *connectapi.Schema) sourcedb.Column {
+	described := sourcedb.Column{
 		Name:     column.Name,
 		Schema:   columnSchema,
 		TypeName: column.TypeName(),

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
@@ -24,12 +24,12 @@ type Alteration struct {
 // the table is new. If no alteration explains the difference, columns are matched by their names.
 //
 // The IDs of columns are numbers. A version's note has the highest one so far, and the fingerprint of the definition.
-func (c *Capture) NextVersion(known cdc.Version, a *Alteration) cdc.Version {
+func (c *Capture) NextVersion(known sourcedb.Version, a *Alteration) sourcedb.Version {
 	table := c.Definition
 	lastText, knownPrint, _ := strings.Cut(known.Note, " ")
 	last, _ := strconv.Atoi(lastText)
 
-	v := cdc.Version{ID: known.ID, Table: c.Events, Key: c.Events.KeyNames}
+	v := sourcedb.Version{ID: known.ID, Table: c.Events, Key: c.Events.KeyNames}
 	if a == nil || a.Before == nil || fingerprint(a.Before) != knownPrint {
 		a, v.IsGuessed, v.IsRewritten = nil, true, fingerprint(table) != knownPrint
 	} else {
@@ -40,9 +40,9 @@ func (c *Capture) NextVersion(known cdc.Version, a *Alteration) cdc.Version {
 	for place, index := range c.Events.Columns {
 		now := table.Columns[index]
 		origin := a.originOf(now.Name)
-		i := slices.IndexFunc(known.Columns, func(old cdc.ColumnVersion) bool { return old.Name == origin })
+		i := slices.IndexFunc(known.Columns, func(old sourcedb.ColumnVersion) bool { return old.Name == origin })
 
-		column := cdc.ColumnVersion{Name: now.Name}
+		column := sourcedb.ColumnVersion{Name: now.Name}
 		if i >= 0 && !slices.Contains(taken, origin) {
 			column.ID, taken = known.Columns[i].ID, append(taken, origin)
 			v.IsRewritten = v.IsRewritten || a != nil && !a.keepsValuesOf(origin, now)

@@ -10,7 +10,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 func goldenOffset(t *testing.T) connectapi.Offset {
@@ -48,7 +48,7 @@ func TestOffsetThatAUserHasMovedForgetsItsOldPlace(t *testing.T) {
 func TestOffsetWithManyTablesStaysSmall(t *testing.T) {
 	o, _ := Decode(goldenOffset(t), mysql.ParseMariadbGTIDSet)
 	for i := range 20_000 {
-		o.ConsistentJobs = append(o.ConsistentJobs, cdc.Job{Table: cdc.TableID{Namespace: "tenant_" + strconv.Itoa(i), Name: "orders"}})
+		o.ConsistentJobs = append(o.ConsistentJobs, sourcedb.Job{Table: sourcedb.TableID{Namespace: "tenant_" + strconv.Itoa(i), Name: "orders"}})
 	}
 
 	stored := o.Stored()

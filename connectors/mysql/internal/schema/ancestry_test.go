@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 )
 
@@ -15,7 +15,7 @@ func TestRecordWithAncestriesKeepsItsFormat(t *testing.T) {
 	want := Ancestry{
 		ID: TableID{"shop", "archive"},
 		Lineage: relational.Lineage{
-			Tables:  []cdc.TableID{{Namespace: "shop", Name: "customer"}},
+			Tables:  []sourcedb.TableID{{Namespace: "shop", Name: "customer"}},
 			Columns: map[string][]string{"pan": {"card"}},
 		},
 		Dropped:     []string{"phone"},

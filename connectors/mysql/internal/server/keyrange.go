@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
@@ -28,7 +28,7 @@ type Chunker struct {
 
 // Range contains the rows after one bound, up to and including another.
 type Range struct {
-	After, Last cdc.Bound
+	After, Last sourcedb.Bound
 }
 
 // NewChunker returns a chunker for the rows that meet a condition, which may be empty. The key need not be unique. It
@@ -144,7 +144,7 @@ func (c *Chunker) Narrow(conn *Conn, condition string) error {
 var indexAccess = regexp.MustCompile(`access_type": "(const|ref|range|index_merge|index_lookup|index_range_scan)"`)
 
 // NextBound returns the key of the nth row of a range, or nil if it has fewer rows.
-func (c *Chunker) NextBound(conn *Conn, r Range, n int) (cdc.Bound, error) {
+func (c *Chunker) NextBound(conn *Conn, r Range, n int) (sourcedb.Bound, error) {
 	bound, err := c.keyAt(conn, r, "ASC", n-1)
 	if slices.Equal(bound, r.After) { // the literal is not exactly the value, so the chunks would never end
 		return nil, err
@@ -153,7 +153,7 @@ func (c *Chunker) NextBound(conn *Conn, r Range, n int) (cdc.Bound, error) {
 }
 
 // HighestKey returns a bound after which the table has no row, or nil if it finds none.
-func (c *Chunker) HighestKey(conn *Conn) (_ cdc.Bound, err error) {
+func (c *Chunker) HighestKey(conn *Conn) (_ sourcedb.Bound, err error) {
 	if !slices.ContainsFunc(c.key, maySortInexactly) {
 		return c.keyAt(conn, Range{}, "DESC", 0)
 	}
@@ -185,7 +185,7 @@ func maySortInexactly(column *schema.Column) bool {
 	return true
 }
 
-func (c *Chunker) keyAt(conn *Conn, r Range, direction string, offset int) (cdc.Bound, error) {
+func (c *Chunker) keyAt(conn *Conn, r Range, direction string, offset int) (sourcedb.Bound, error) {
 	if !c.HasKey() {
 		return nil, nil
 	}
@@ -242,7 +242,7 @@ func (c *Chunker) where(r Range) string {
 
 // compare writes a comparison such as (a, b) <= (1, 2) as (a < 1 OR a = 1 AND b <= 2). Only in this form do all servers
 // use the index.
-func (c *Chunker) compare(bound cdc.Bound, operator, lastOperator string) string {
+func (c *Chunker) compare(bound sourcedb.Bound, operator, lastOperator string) string {
 	var alternatives []string
 	equalSoFar := ""
 	for i, column := range c.key {

@@ -13,6 +13,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/mysql/internal/binlog"
 	"github.com/penstockio/penstock/connectors/mysql/internal/captures"
@@ -105,9 +106,9 @@ type checker struct {
 	relational.Findings
 	conn    *server.Conn
 	shape   connectapi.RecordShape
-	columns map[cdc.TableID][]string // of the tables that were checked
-	types   []string                 // of those columns, as database.table.type
-	risks   cdc.Risks                // of those columns
+	columns map[sourcedb.TableID][]string // of the tables that were checked
+	types   []string                      // of those columns, as database.table.type
+	risks   cdc.Risks                     // of those columns
 
 	hasDecimals bool // checkDecimals has warned
 }
@@ -334,7 +335,7 @@ func (c *checker) checkTables() {
 		c.Findings = append(c.Findings, err) // checkLogPrivileges has explained other errors
 	}
 
-	c.columns = map[cdc.TableID][]string{}
+	c.columns = map[sourcedb.TableID][]string{}
 	deadline := time.Now().Add(tableCheckTime)
 	for _, id := range c.conn.EachTable(ids, server.DefinitionQuery, selectAllQuery) {
 		if len(c.Findings) >= maxFindings || time.Now().After(deadline) {
@@ -358,12 +359,12 @@ func (c *checker) checkReload() error {
 	if err != nil {
 		return err
 	}
-	captured := make([]cdc.TableID, len(ids))
+	captured := make([]sourcedb.TableID, len(ids))
 	for i, id := range ids {
 		captured[i] = schema.ToCDC(id)
 	}
 
-	return c.CheckReload(captured, func(id cdc.TableID) (bool, error) {
+	return c.CheckReload(captured, func(id sourcedb.TableID) (bool, error) {
 		d, err := c.conn.DefinitionOf(schema.FromCDC(id))
 		return err == nil && len(d.Table.Key)+len(c.ConfiguredKey(id, d.Table.ColumnNames())) > 0, err
 	})

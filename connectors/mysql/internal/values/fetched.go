@@ -7,7 +7,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/client"
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // Fetched is a result that is in memory, and not yet decoded.
@@ -49,7 +49,7 @@ func Fetch(conn *client.Conn, query string, reserve func(bytes int) bool) (*Fetc
 func (f *Fetched) Len() int { return len(f.packets) }
 
 // ReadFetched is like [Table.Select] for a result in memory.
-func (t *Table) ReadFetched(f *Fetched, each func(*cdc.Row) error) error {
+func (t *Table) ReadFetched(f *Fetched, each func(*sourcedb.Row) error) error {
 	r := t.newResultReader(f.fields)
 	for _, packet := range f.packets {
 		if err := r.splitRow(packet); err != nil {

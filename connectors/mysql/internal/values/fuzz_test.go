@@ -9,7 +9,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
@@ -43,7 +43,7 @@ func FuzzImagesGiveValidRowsOrErrors(f *testing.F) {
 		m := &replication.TableMapEvent{ColumnCount: 1, ColumnType: []byte{logType}, ColumnMeta: []uint16{meta}}
 		for _, table := range tables {
 			for kind := range Delete + 1 {
-				_ = replay(table, []rowsEvent{{m, Rows{kind, data}}}, func(before, after *cdc.Row) error {
+				_ = replay(table, []rowsEvent{{m, Rows{kind, data}}}, func(before, after *sourcedb.Row) error {
 					if text := showRow(t, table, before) + showRow(t, table, after); !utf8.ValidString(text) {
 						t.Errorf("%q is not UTF-8", text)
 					}

@@ -10,7 +10,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
@@ -57,7 +57,7 @@ type image struct {
 	columns bitmap // those that the images of this event contain
 	count   int    // of these columns
 	cells   []cell
-	row     cdc.Row
+	row     sourcedb.Row
 }
 
 // cell is the value of a column in a row. start and end are positions in the event or the packet.
@@ -132,7 +132,7 @@ func (t *Table) NewImageReader(m *replication.TableMapEvent) (*ImageReader, erro
 // are valid until each returns.
 //
 // The history rows of a system-versioned table are treated as if they did not exist.
-func (r *ImageReader) Read(rows Rows, each func(before, after *cdc.Row) error) error {
+func (r *ImageReader) Read(rows Rows, each func(before, after *sourcedb.Row) error) error {
 	in := cursor{rest: rows.Data}
 	if err := r.readHeader(&in, rows.Kind); err != nil {
 		return fmt.Errorf("reading a rows event of %s: %w", r.table.definition.ID, err)
@@ -144,7 +144,7 @@ func (r *ImageReader) Read(rows Rows, each func(before, after *cdc.Row) error) e
 			return fmt.Errorf("reading a row image of %s: %w", r.table.definition.ID, err)
 		}
 
-		var before, after *cdc.Row
+		var before, after *sourcedb.Row
 		if rows.Kind != Insert {
 			if before, err = r.decodeImage(&r.before, rows.Data); err != nil {
 				return err
@@ -252,7 +252,7 @@ func (r *ImageReader) splitImage(img *image, in *cursor, dataSize int) {
 }
 
 // decodeImage returns the selected columns of an image, or nil for a history row.
-func (r *ImageReader) decodeImage(img *image, data []byte) (*cdc.Row, error) {
+func (r *ImageReader) decodeImage(img *image, data []byte) (*sourcedb.Row, error) {
 	if r.rowEnd >= 0 && r.isHistory(img.cells[r.rowEnd], data) {
 		return nil, nil
 	}

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 )
 
-func ignoreChange(_, _ *cdc.Row) error { return nil }
+func ignoreChange(_, _ *sourcedb.Row) error { return nil }
 
 func TestPartialJSONUpdatesAreApplied(t *testing.T) {
 	f := newFixture(t, mysqltest.MySQL, `(id INT PRIMARY KEY, other JSON, j JSON,

@@ -11,7 +11,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
@@ -263,15 +263,15 @@ func (k *KeyColumns) SelectList() string {
 
 // Select runs a query for the SelectList, and for the columns of another Table of the same definition unless that is nil. It is
 // like [Table.Select], and calls each with the key texts of each row too.
-func (k *KeyColumns) Select(conn *client.Conn, query string, with *Table, each func(texts [][]byte, row *cdc.Row) error) error {
+func (k *KeyColumns) Select(conn *client.Conn, query string, with *Table, each func(texts [][]byte, row *sourcedb.Row) error) error {
 	both := &Table{definition: k.table.definition, columns: k.result}
 	if with != nil {
 		both.columns = slices.Concat(with.columns, k.result)
 	}
 
 	first, texts := len(both.columns)-len(k.columns), make([][]byte, len(k.columns))
-	var row cdc.Row
-	return both.Select(conn, query, func(whole *cdc.Row) error {
+	var row sourcedb.Row
+	return both.Select(conn, query, func(whole *sourcedb.Row) error {
 		for i, c := range k.columns {
 			texts[i] = nil
 			if in := connectapi.NewReader(whole.Value(first + i)); in.Union() {
@@ -279,15 +279,15 @@ func (k *KeyColumns) Select(conn *client.Conn, query string, with *Table, each f
 			}
 		}
 		if first > 0 {
-			row = cdc.Row{Data: whole.Data[:whole.Ends[first-1]], Ends: whole.Ends[:first], Originals: whole.Originals}
+			row = sourcedb.Row{Data: whole.Data[:whole.Ends[first-1]], Ends: whole.Ends[:first], Originals: whole.Originals}
 		}
 		return each(texts, &row)
 	})
 }
 
 // RowOfKeyTexts returns a row in which the columns with some names have some key texts. The other columns are unavailable.
-func (t *Table) RowOfKeyTexts(names []string, texts [][]byte) (*cdc.Row, error) {
-	row := &cdc.Row{}
+func (t *Table) RowOfKeyTexts(names []string, texts [][]byte) (*sourcedb.Row, error) {
+	row := &sourcedb.Row{}
 	for i, c := range t.columns {
 		var err error
 		switch at := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(name, c.Name) }); {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // maxLookupKeys limits the keys in one query.
@@ -48,8 +48,8 @@ type Lookup struct {
 	keySize    int
 	keys       []string // encoded, of the after images that are not completed yet
 	conditions []string // one for each key
-	present    map[string]*cdc.Row
-	completed  cdc.Row
+	present    map[string]*sourcedb.Row
+	completed  sourcedb.Row
 }
 
 // NewLookup returns the lookup for an event. Its error says why the rows can't be looked up.
@@ -66,9 +66,9 @@ func (t *Table) NewLookup(m *replication.TableMapEvent, rows Rows) (*Lookup, err
 	l := &Lookup{
 		Table:   &Table{definition: t.definition, columns: slices.Concat(key.columns, t.columns)},
 		keySize: len(key.columns),
-		present: map[string]*cdc.Row{},
+		present: map[string]*sourcedb.Row{},
 	}
-	return l, images.Read(rows, func(_, after *cdc.Row) error {
+	return l, images.Read(rows, func(_, after *sourcedb.Row) error {
 		if after == nil {
 			return nil
 		}
@@ -136,15 +136,15 @@ func (l *Lookup) Conditions() iter.Seq[string] {
 }
 
 // Add takes a row of such a query. It never fails.
-func (l *Lookup) Add(row *cdc.Row) error {
+func (l *Lookup) Add(row *sourcedb.Row) error {
 	key := row.Data[:row.Ends[l.keySize-1]]
-	l.present[string(key)] = &cdc.Row{Data: slices.Clone(row.Data), Ends: slices.Clone(row.Ends), Originals: slices.Clone(row.Originals)}
+	l.present[string(key)] = &sourcedb.Row{Data: slices.Clone(row.Data), Ends: slices.Clone(row.Ends), Originals: slices.Clone(row.Originals)}
 	return nil
 }
 
 // Complete must be called with each after image in turn. It returns the image with its generated columns, which is valid
 // until the next call, and reports whether the table still has that row with the same values.
-func (l *Lookup) Complete(after *cdc.Row) (_ *cdc.Row, isCurrent bool) {
+func (l *Lookup) Complete(after *sourcedb.Row) (_ *sourcedb.Row, isCurrent bool) {
 	present := l.present[l.keys[0]]
 	l.keys, isCurrent = l.keys[1:], present != nil
 

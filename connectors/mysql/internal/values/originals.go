@@ -9,7 +9,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/relational/types"
 	"github.com/penstockio/penstock/connectors/mysql/internal/charset"
@@ -59,7 +59,7 @@ func (c *column) appendWithOriginal(dst, extended []byte, err error) ([]byte, er
 }
 
 // addOriginal adds to a row the original that an error of appendField asks for. It returns any other error.
-func addOriginal(row *cdc.Row, column int, err error) error {
+func addOriginal(row *sourcedb.Row, column int, err error) error {
 	e, isOriginal := errors.AsType[*originalError](err)
 	if !isOriginal {
 		return err

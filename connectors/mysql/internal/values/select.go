@@ -10,7 +10,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/client"
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
@@ -57,7 +57,7 @@ func (c *column) quotedName() string {
 // have the character set utf8mb4, and no sql_mode that changes results, such as PAD_CHAR_TO_FULL_LENGTH.
 //
 // After an error of each or of the connection, rows may be left unread, and the connection must be closed.
-func (t *Table) Select(conn *client.Conn, query string, each func(*cdc.Row) error) error {
+func (t *Table) Select(conn *client.Conn, query string, each func(*sourcedb.Row) error) error {
 	return t.SelectColumns(conn, query, nil, each)
 }
 
@@ -96,10 +96,10 @@ type resultReader struct {
 	sources  []int // the index in the result, or -1
 	decoders []decoder
 
-	out            *cdc.ColumnOutput // nil: all rows are encoded
+	out            *sourcedb.ColumnOutput // nil: all rows are encoded
 	vectorDecoders []vectorDecoder
 
-	row cdc.Row
+	row sourcedb.Row
 }
 
 func (t *Table) newResultReader(fields []*mysql.Field) *resultReader {
@@ -136,7 +136,7 @@ func findField(fields []*mysql.Field, name string) int {
 	return slices.IndexFunc(fields, func(f *mysql.Field) bool { return strings.EqualFold(string(f.Name), name) })
 }
 
-func (r *resultReader) readRows(conn *client.Conn, each func(*cdc.Row) error) error {
+func (r *resultReader) readRows(conn *client.Conn, each func(*sourcedb.Row) error) error {
 	var buffer bytes.Buffer
 	var badRow error // the rows after it are skipped, so that the connection can still be used
 	for {

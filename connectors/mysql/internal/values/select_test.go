@@ -8,12 +8,12 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational/types"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 )
 
-func ignoreRow(*cdc.Row) error { return nil }
+func ignoreRow(*sourcedb.Row) error { return nil }
 
 func TestSelectMatchesColumnsByNameAndConvertsThem(t *testing.T) {
 	forEachFlavor(t, func(t *testing.T, flavor mysqltest.Flavor) {
@@ -60,7 +60,7 @@ func TestSelectReportsABrokenConnection(t *testing.T) {
 	table := f.table(Options{})
 
 	isKilled := false
-	during := table.Select(f.conn, "SELECT seq FROM seq_1_to_1000000000", func(*cdc.Row) error {
+	during := table.Select(f.conn, "SELECT seq FROM seq_1_to_1000000000", func(*sourcedb.Row) error {
 		if isKilled {
 			return nil
 		}

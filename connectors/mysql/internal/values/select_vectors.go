@@ -5,8 +5,8 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
 	"github.com/penstockio/penstock/connect-api/columns"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 )
 
@@ -14,7 +14,7 @@ import (
 type vectorDecoder func(v *columns.Vector, raw []byte) bool
 
 // SelectColumns is like [Table.Select], but only calls each for the rows that out does not take. Without out, those are all.
-func (t *Table) SelectColumns(conn *client.Conn, query string, out *cdc.ColumnOutput, each func(*cdc.Row) error) error {
+func (t *Table) SelectColumns(conn *client.Conn, query string, out *sourcedb.ColumnOutput, each func(*sourcedb.Row) error) error {
 	statement, fields, err := startQuery(conn, query)
 	if err == nil {
 		r := t.newResultReader(fields)
@@ -28,7 +28,7 @@ func (t *Table) SelectColumns(conn *client.Conn, query string, out *cdc.ColumnOu
 	return err
 }
 
-func (r *resultReader) useVectors(fields []*mysql.Field, out *cdc.ColumnOutput) {
+func (r *resultReader) useVectors(fields []*mysql.Field, out *sourcedb.ColumnOutput) {
 	if r.out = out; out == nil {
 		return
 	}

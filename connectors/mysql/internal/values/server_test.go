@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/internal/test/testenv"
@@ -127,7 +127,7 @@ func (f *fixture) record(statements ...string) []rowsEvent {
 	return events
 }
 
-func replay(table *Table, events []rowsEvent, each func(before, after *cdc.Row) error) error {
+func replay(table *Table, events []rowsEvent, each func(before, after *sourcedb.Row) error) error {
 	for _, event := range events {
 		reader, err := table.NewImageReader(event.tableMap)
 		if err == nil {
@@ -142,7 +142,7 @@ func replay(table *Table, events []rowsEvent, each func(before, after *cdc.Row) 
 
 // changes returns the changes of events as "before > after".
 func (f *fixture) changes(table *Table, events []rowsEvent) (changes []string) {
-	must(f.t, replay(table, events, func(before, after *cdc.Row) error {
+	must(f.t, replay(table, events, func(before, after *sourcedb.Row) error {
 		changes = append(changes, showRow(f.t, table, before)+" > "+showRow(f.t, table, after))
 		return nil
 	}))
@@ -150,7 +150,7 @@ func (f *fixture) changes(table *Table, events []rowsEvent) (changes []string) {
 }
 
 func (f *fixture) snapshot(table *Table, query string) (rows []string) {
-	must(f.t, table.Select(f.conn, query, func(row *cdc.Row) error {
+	must(f.t, table.Select(f.conn, query, func(row *sourcedb.Row) error {
 		rows = append(rows, showRow(f.t, table, row))
 		return nil
 	}))
@@ -158,7 +158,7 @@ func (f *fixture) snapshot(table *Table, query string) (rows []string) {
 }
 
 // showRow returns the values of a row as text. The test fails if they don't match their schemas.
-func showRow(t testing.TB, table *Table, row *cdc.Row) string {
+func showRow(t testing.TB, table *Table, row *sourcedb.Row) string {
 	if row == nil {
 		return "nil"
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/mysql/internal/mysqltest"
 	"github.com/penstockio/penstock/connectors/mysql/internal/schema"
 	"github.com/penstockio/penstock/internal/test/tier"
@@ -211,14 +211,14 @@ func (f *fixture) compareSnapshotAndLog(options Options, events []rowsEvent, sel
 
 	var shown []string
 	var encoded [][]byte
-	collect := func(row *cdc.Row) error {
+	collect := func(row *sourcedb.Row) error {
 		shown, marks = append(shown, showRow(f.t, table, row)+marks), ""
 		encoded = append(encoded, slices.Clone(row.Data))
 		return nil
 	}
 	must(f.t, table.Select(f.conn, "SELECT "+table.SelectList()+" FROM t ORDER BY id", collect))
 	count := len(shown)
-	must(f.t, replay(table, events, func(_, after *cdc.Row) error { return collect(after) }))
+	must(f.t, replay(table, events, func(_, after *sourcedb.Row) error { return collect(after) }))
 
 	if count == 0 || len(shown) != 2*count {
 		f.t.Fatalf("the snapshot has %d rows, the log has %d", count, len(shown)-count)

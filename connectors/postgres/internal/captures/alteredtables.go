@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 )
 
@@ -44,7 +44,7 @@ func (c *Capture) keyColumns() []keyColumn {
 }
 
 // formOf returns a text that is equal for two types whose values are sent alike. It is empty for plain integers.
-func formOf(column cdc.Column) string {
+func formOf(column sourcedb.Column) string {
 	switch kind := column.Schema.Type(); {
 	case column.Schema.Name() != "":
 		return fmt.Sprintf("%s(%d)", column.Schema.Name(), column.Scale)

@@ -62,7 +62,7 @@ func (c *Capture) Widen(column int) (_ *Capture, err error) {
 	optional := c.Columns[column].definition
 	optional.IsNullable, optional.Default = true, ""
 	wide.Columns[column].Codec = c.settings.Values.NewCodec(optional)
-	if wide.Events, err = wide.newTable(c.Events.Selection); err != nil {
+	if wide.Events, err = wide.newTable(cdc.SelectionOf(c.Events)); err != nil {
 		return nil, err
 	}
 

@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
@@ -36,8 +37,8 @@ type Factory struct {
 	*captureContext
 
 	types     map[uint32]*values.Type
-	typeNames map[uint32]string           // as the stream has named them
-	keys      map[cdc.TableID][]keyColumn // of the last capture of each table
+	typeNames map[uint32]string                // as the stream has named them
+	keys      map[sourcedb.TableID][]keyColumn // of the last capture of each table
 }
 
 // Capture turns the rows of one shape of a table into events. It is safe for concurrent use.
@@ -46,7 +47,7 @@ type Capture struct {
 	// COPY loads such arrays unnoticed, and a verification has to read them too.
 	KeepsDimensions bool
 
-	Events  *cdc.Table
+	Events  *sourcedb.Table
 	Rules   *relational.ColumnRules
 	Columns []Column // one for each value of a Row
 	Key     []string // the columns that tell rows apart
@@ -78,7 +79,7 @@ func NewFactory(s *config.Settings, source *connectapi.Schema, status *relationa
 
 		types:     map[uint32]*values.Type{},
 		typeNames: map[uint32]string{},
-		keys:      map[cdc.TableID][]keyColumn{},
+		keys:      map[sourcedb.TableID][]keyColumn{},
 	}
 }
 
@@ -161,8 +162,8 @@ func (c *Factory) NewCapture(conn *server.Conn, sh shapes.Shape, rules *relation
 	return result, err
 }
 
-func (c *Capture) newTable(selection cdc.Selection) (*cdc.Table, error) {
-	described := make([]cdc.Column, len(c.Columns))
+func (c *Capture) newTable(selection cdc.Selection) (*sourcedb.Table, error) {
+	described := make([]sourcedb.Column, len(c.Columns))
 	for i := range c.Columns {
 		described[i] = c.Columns[i].Describe()
 	}
@@ -304,7 +305,7 @@ func (c *Capture) Formats() []int16 {
 
 // ReadRow encodes a row of a query, and returns the table that describes it. places says where in the query each captured
 // column is, with -1 for one that it lacks. hasFormats says that the query has asked for [Capture.Formats].
-func (c *Capture) ReadRow(row *cdc.Row, cells [][]byte, places []int, hasFormats bool) (_ *cdc.Table, err error) {
+func (c *Capture) ReadRow(row *sourcedb.Row, cells [][]byte, places []int, hasFormats bool) (_ *sourcedb.Table, err error) {
 	row.Reset()
 	for i, place := range places {
 		column := &c.Columns[i]

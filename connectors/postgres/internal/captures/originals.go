@@ -3,14 +3,14 @@ package captures
 import (
 	"errors"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/postgres/internal/values"
 )
 
 // AddOriginal adds to a row the original of a value for which the codec of a column has returned an error. It
 // returns what is left of the error for [Capture.HandleBadValue], or nil.
-func (c *Capture) AddOriginal(row *cdc.Row, column int, codec *values.Codec, value []byte, problem error) error {
+func (c *Capture) AddOriginal(row *sourcedb.Row, column int, codec *values.Codec, value []byte, problem error) error {
 	if !c.settings.IsReplica || errors.Is(problem, errTooLarge) {
 		return problem
 	}
@@ -38,8 +38,8 @@ func (c *Capture) AddOriginal(row *cdc.Row, column int, codec *values.Codec, val
 }
 
 // AddAllOriginals completes the originals of a row from ReadRow, whose query has asked for texts. See
-// [cdc.TableRead.NeedsOriginals].
-func (c *Capture) AddAllOriginals(row *cdc.Row, cells [][]byte, places []int) {
+// [sourcedb.TableRead.NeedsOriginals].
+func (c *Capture) AddAllOriginals(row *sourcedb.Row, cells [][]byte, places []int) {
 	noticed := row.Originals
 	for i, place := range places {
 		if _, exists := noticed.Of(i); exists || place < 0 || cells[place] == nil || c.Columns[i].IsVerbatim() {

@@ -12,6 +12,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/internal/relational/types"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
@@ -196,13 +197,13 @@ func (s *Settings) readIdentities() error {
 }
 
 // IsCaptured reports whether the changes of a table are sent.
-func (s *Settings) IsCaptured(id cdc.TableID) bool {
+func (s *Settings) IsCaptured(id sourcedb.TableID) bool {
 	isBuiltin := s.IgnoresBuiltin && id.Name == "spatial_ref_sys"
 	return !isBuiltin && s.schemas(id.Namespace) && s.CapturesTable(id)
 }
 
 // SkipsAsWorkTable reports whether a table is not captured only because it is named like a migration tool's work table.
-func (s *Settings) SkipsAsWorkTable(id cdc.TableID) bool {
+func (s *Settings) SkipsAsWorkTable(id sourcedb.TableID) bool {
 	return s.SkipsWorkTable(id) && s.schemas(id.Namespace)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/shapes"
 )
@@ -37,7 +38,7 @@ func TestOffsetHasItsStoredForm(t *testing.T) {
 		MadeSlot:     "shop",
 	}}
 	o.Tables.SetChecksums(map[TableMark]uint16{MarkOf(16400, true): 1, MarkOf(16390, false): 2})
-	o.IncrementalJobs = cdc.Jobs{{Table: cdc.TableID{Namespace: "public", Name: "t"}, TableNumber: 16390, After: cdc.Bound{"5"}}}
+	o.IncrementalJobs = cdc.Jobs{{Table: sourcedb.TableID{Namespace: "public", Name: "t"}, TableNumber: 16390, After: sourcedb.Bound{"5"}}}
 	golden, err := os.ReadFile("../../testdata/offset-v1.json")
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
@@ -96,7 +96,7 @@ func (s *StreamedTables) SetChecksums(names map[TableMark]uint16) {
 }
 
 // ChecksumOf returns the checksum of a table's name.
-func ChecksumOf(id cdc.TableID) uint16 {
+func ChecksumOf(id sourcedb.TableID) uint16 {
 	return uint16(crc32.ChecksumIEEE([]byte(id.String())))
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
@@ -181,7 +182,7 @@ func (c *Coverage) refusingUpdates() []*server.Table {
 }
 
 // WorkTables returns the tables that are skipped as work tables.
-func (c *Coverage) WorkTables() (skipped []cdc.TableID) {
+func (c *Coverage) WorkTables() (skipped []sourcedb.TableID) {
 	for _, t := range c.Tables {
 		if c.settings.SkipsAsWorkTable(t.ID) {
 			skipped = append(skipped, t.ID)
@@ -192,7 +193,7 @@ func (c *Coverage) WorkTables() (skipped []cdc.TableID) {
 
 // Resolve returns the table of a job, or nil if it is gone or no longer captured. It makes the job follow a table that was renamed,
 // unless another one has its name now.
-func (c *Coverage) Resolve(job *cdc.Job) *server.Table {
+func (c *Coverage) Resolve(job *sourcedb.Job) *server.Table {
 	t := c.TableNamed(job.Table)
 	if t == nil {
 		t = c.Table(job.TableNumber)
@@ -218,7 +219,7 @@ func (c *Coverage) WithRotated(jobs cdc.Jobs) (all cdc.Jobs) {
 			continue
 		}
 
-		rotated := cdc.Job{Table: t.ID, TableNumber: t.OID, SignalID: job.SignalID}
+		rotated := sourcedb.Job{Table: t.ID, TableNumber: t.OID, SignalID: job.SignalID}
 		if !slices.ContainsFunc(jobs, rotated.IsSame) {
 			all = append(all, rotated)
 		}
@@ -241,7 +242,7 @@ func NameSome(tables []*server.Table) string {
 }
 
 // RelativesOf returns the tables that a table is a partition of, and its own partitions. Their rows are the same.
-func (c *Coverage) RelativesOf(oid uint32) (relatives []cdc.TableID) {
+func (c *Coverage) RelativesOf(oid uint32) (relatives []sourcedb.TableID) {
 	table := c.Table(oid)
 	if table == nil {
 		return nil

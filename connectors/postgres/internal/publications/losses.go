@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
@@ -38,12 +39,12 @@ func (c *Coverage) checkIdentities() error {
 // mayLackIdentity reports whether the user has decided what becomes of a table without a replica identity.
 func (c *Coverage) mayLackIdentity(t *server.Table) bool {
 	s := c.settings
-	skips := func(op cdc.Operation) bool { return slices.Contains(s.SkippedOperations, string(op)) }
+	skips := func(op sourcedb.Operation) bool { return slices.Contains(s.SkippedOperations, string(op)) }
 	isSet := func(r config.IdentityRule) bool {
 		return r.Identity != pgoutput.IdentityDefault && r.Tables(t.ID.String())
 	}
 
-	return s.IsInsertOnly(t.ID.String()) || skips(cdc.Update) && skips(cdc.Delete) || slices.ContainsFunc(s.IdentityRules, isSet) ||
+	return s.IsInsertOnly(t.ID.String()) || skips(sourcedb.Update) && skips(sourcedb.Delete) || slices.ContainsFunc(s.IdentityRules, isSet) ||
 		s.AllowsBreaking && s.PublicationMode == "all_tables"
 }
 

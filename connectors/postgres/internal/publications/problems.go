@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
@@ -121,11 +121,11 @@ func (c *Coverage) DescribeMissingOperations() Problem {
 	if p == nil {
 		return Problem{}
 	}
-	lacks := func(op cdc.Operation, isPublished bool) bool {
+	lacks := func(op sourcedb.Operation, isPublished bool) bool {
 		return !isPublished && !slices.Contains(c.settings.SkippedOperations, string(op))
 	}
-	lacksRows := lacks(cdc.Create, p.HasInserts) || lacks(cdc.Update, p.HasUpdates) || lacks(cdc.Delete, p.HasDeletes)
-	if !lacksRows && !lacks(cdc.Truncate, p.HasTruncates) {
+	lacksRows := lacks(sourcedb.Create, p.HasInserts) || lacks(sourcedb.Update, p.HasUpdates) || lacks(sourcedb.Delete, p.HasDeletes)
+	if !lacksRows && !lacks(sourcedb.Truncate, p.HasTruncates) {
 		return Problem{}
 	}
 

@@ -8,16 +8,16 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // Range is the part of a table after one bound, up to and including another one.
 type Range struct {
-	After, Last cdc.Bound
-	Kind        cdc.ChunkKind
+	After, Last sourcedb.Bound
+	Kind        sourcedb.ChunkKind
 }
 
 // Chunker divides a table into ranges, and reads them. It goes by a key, or else by the pages of the table's file.
@@ -121,7 +121,7 @@ func (k *Chunker) keyList() string {
 }
 
 // NextBound returns the end of a chunk of about so many rows at the start of a range, or nil if that is all of it.
-func (k *Chunker) NextBound(c *Conn, r Range, rows int) (cdc.Bound, error) {
+func (k *Chunker) NextBound(c *Conn, r Range, rows int) (sourcedb.Bound, error) {
 	if k.HasKey() {
 		return k.keyAt(c, fmt.Sprintf("%s ORDER BY %s OFFSET %d", where(k.keyConditions(r)), k.keyList(), rows-1))
 	}
@@ -139,11 +139,11 @@ func (k *Chunker) NextBound(c *Conn, r Range, rows int) (cdc.Bound, error) {
 	if end >= size.number()/pageBytes {
 		return nil, nil
 	}
-	return cdc.Bound{strconv.FormatInt(end, 10)}, nil
+	return sourcedb.Bound{strconv.FormatInt(end, 10)}, nil
 }
 
 // NextBoundAmongMatches is like NextBound for a table with a key, but counts only the rows that meet the conditions.
-func (k *Chunker) NextBoundAmongMatches(c *Conn, r Range, rows int) (cdc.Bound, error) {
+func (k *Chunker) NextBoundAmongMatches(c *Conn, r Range, rows int) (sourcedb.Bound, error) {
 	conditions := where(slices.Concat(k.conditions, k.keyConditions(r)))
 	return k.keyAt(c, fmt.Sprintf("%s ORDER BY %s OFFSET %d", conditions, k.keyList(), rows-1))
 }
@@ -159,12 +159,12 @@ func (k *Chunker) CountMatches(c *Conn, r Range, limit int) (int, error) {
 }
 
 // HighestKey returns the last key of the table, or nil if it is empty.
-func (k *Chunker) HighestKey(c *Conn) (cdc.Bound, error) {
+func (k *Chunker) HighestKey(c *Conn) (sourcedb.Bound, error) {
 	descending := join(k.definition.Names(k.key), func(name string) string { return QuoteName(name) + " DESC" })
 	return k.keyAt(c, where(k.keyConditions(Range{}))+" ORDER BY "+descending)
 }
 
-func (k *Chunker) keyAt(c *Conn, clauses string) (bound cdc.Bound, err error) {
+func (k *Chunker) keyAt(c *Conn, clauses string) (bound sourcedb.Bound, err error) {
 	err = c.Select("SELECT "+k.keyList()+from(k.table)+clauses+" LIMIT 1", nil, nil, func(values [][]byte) error {
 		bound = boundOf(values)
 		return nil
@@ -172,19 +172,19 @@ func (k *Chunker) keyAt(c *Conn, clauses string) (bound cdc.Bound, err error) {
 	return bound, err
 }
 
-func boundOf(key [][]byte) (bound cdc.Bound) {
+func boundOf(key [][]byte) (bound sourcedb.Bound) {
 	for _, value := range key {
 		bound = append(bound, url.PathEscape(string(value))) // an offset can only have UTF-8
 	}
 	return bound
 }
 
-func pageOf(bound cdc.Bound) int64 {
+func pageOf(bound sourcedb.Bound) int64 {
 	f := fields(bound)
 	return f.number()
 }
 
-func (k *Chunker) compareKey(operator string, bound cdc.Bound) string {
+func (k *Chunker) compareKey(operator string, bound sourcedb.Bound) string {
 	columns, texts := make([]*Column, len(k.key)), make([]string, len(k.key))
 	for i, column := range k.key {
 		columns[i] = &k.definition.Columns[column]
@@ -224,7 +224,7 @@ func where(conditions []string) string {
 // Query returns the query for some columns of the rows in a range. Rows with a NULL in their key are in the first one.
 func (k *Chunker) Query(columns []string, r Range) string {
 	head, conditions := "SELECT "+join(columns, QuoteName)+from(k.table), slices.Clone(k.conditions)
-	if !k.HasKey() || r.Kind == cdc.PageRange {
+	if !k.HasKey() || r.Kind == sourcedb.PageRange {
 		if r.After != nil {
 			conditions = append(conditions, fmt.Sprintf("ctid OPERATOR(pg_catalog.>=) '(%d,0)'", pageOf(r.After)))
 		}
@@ -238,7 +238,7 @@ func (k *Chunker) Query(columns []string, r Range) string {
 	if k.isKeyNullable() && r.After == nil {
 		inRange = []string{"(" + strings.Join(inRange, " AND ") + " OR NOT (" + k.keyList() + ") IS NOT NULL)"}
 	}
-	if head += where(append(conditions, inRange...)); r.Kind == cdc.UnorderedKeyRange {
+	if head += where(append(conditions, inRange...)); r.Kind == sourcedb.UnorderedKeyRange {
 		return head
 	}
 	return head + " ORDER BY " + k.keyList()

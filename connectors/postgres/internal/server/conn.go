@@ -14,7 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/dbtls/pgtls"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/internal/relational"
@@ -408,7 +408,7 @@ func QuoteName(name string) string {
 }
 
 // QuoteTable returns the name of a table with its schema.
-func QuoteTable(id cdc.TableID) string {
+func QuoteTable(id sourcedb.TableID) string {
 	return QuoteName(id.Namespace) + "." + QuoteName(id.Name)
 }
 

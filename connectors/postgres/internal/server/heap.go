@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // Heap is the present size of a table with its partitions. It needs no statistics.
@@ -56,7 +56,7 @@ func (k *Chunker) Estimate(c *Conn) (rows int64, usesIndex bool, _ error) {
 }
 
 // SampleKeys returns the keys after a bound that lie on some random pages, in ascending order, and the share of the pages that it has read.
-func (k *Chunker) SampleKeys(c *Conn, h Heap, after cdc.Bound) (keys [][]string, share float64, err error) {
+func (k *Chunker) SampleKeys(c *Conn, h Heap, after sourcedb.Bound) (keys [][]string, share float64, err error) {
 	const minPages, maxPages, usualShare = 30, 300, 0.02
 	share = min(min(max(usualShare*float64(h.Pages), minPages), maxPages)/float64(max(h.Pages, 1)), 1)
 

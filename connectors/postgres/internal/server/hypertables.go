@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // TimescaleDB keeps the rows of a hypertable in chunks, which are tables that inherit from it.
 
-var hypertableCatalog = cdc.TableID{Namespace: "_timescaledb_catalog", Name: "hypertable"}
+var hypertableCatalog = sourcedb.TableID{Namespace: "_timescaledb_catalog", Name: "hypertable"}
 
 // Columns that only some versions of TimescaleDB have are taken from the row as JSON.
 const hypertablesQuery = `

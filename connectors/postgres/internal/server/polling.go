@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // View is a view, a materialized view or a foreign table.
@@ -29,7 +29,7 @@ func (c *Conn) Views() (views []View, _ error) {
 
 	for _, row := range rows {
 		f := fields(row)
-		t := &Table{OID: f.oid(), ID: cdc.TableID{Namespace: f.text(), Name: f.text()}, Rows: f.number(), Bytes: f.number()}
+		t := &Table{OID: f.oid(), ID: sourcedb.TableID{Namespace: f.text(), Name: f.text()}, Rows: f.number(), Bytes: f.number()}
 		if !isTimescaleSchema(t.ID.Namespace) {
 			views = append(views, View{t, f.flag()})
 		}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // foreignKeysQuery has a row for each column. It leaves out the copies for the partitions of a parent.
@@ -26,7 +26,7 @@ const looseCollationsQuery = `
 SELECT attname FROM pg_attribute JOIN pg_collation c ON c.oid = attcollation WHERE attrelid = %d AND NOT collisdeterministic`
 
 // ReadRelations fills in the foreign keys and indexes of a table, and the columns that ignore case or padding.
-func (c *Conn) ReadRelations(table *Table, d *Definition, t *cdc.JoinedTable) error {
+func (c *Conn) ReadRelations(table *Table, d *Definition, t *sourcedb.JoinedTable) error {
 	rows, err := c.Query(fmt.Sprintf(foreignKeysQuery, table.OID))
 	if err != nil {
 		return fmt.Errorf("reading the foreign keys of table %s: %w", table.ID, err)
@@ -34,9 +34,9 @@ func (c *Conn) ReadRelations(table *Table, d *Definition, t *cdc.JoinedTable) er
 	var last uint32
 	for _, row := range rows {
 		f := fields(row)
-		oid, parent := f.oid(), cdc.TableID{Namespace: f.text(), Name: f.text()}
+		oid, parent := f.oid(), sourcedb.TableID{Namespace: f.text(), Name: f.text()}
 		if oid != last {
-			last, t.ForeignKeys = oid, append(t.ForeignKeys, cdc.ForeignKey{Table: table.ID, Parent: parent})
+			last, t.ForeignKeys = oid, append(t.ForeignKeys, sourcedb.ForeignKey{Table: table.ID, Parent: parent})
 		}
 		key := &t.ForeignKeys[len(t.ForeignKeys)-1]
 		key.Columns, key.ParentColumns = append(key.Columns, f.text()), append(key.ParentColumns, f.text())
@@ -70,7 +70,7 @@ func (c *Conn) ReadRelations(table *Table, d *Definition, t *cdc.JoinedTable) er
 }
 
 // indexOver returns an index that ends before its first expression.
-func (d *Definition) indexOver(numbers []int64, isUnique bool) (index cdc.Index) {
+func (d *Definition) indexOver(numbers []int64, isUnique bool) (index sourcedb.Index) {
 	for _, number := range numbers {
 		i := slices.IndexFunc(d.Columns, func(c Column) bool { return c.Number == number })
 		if i < 0 {

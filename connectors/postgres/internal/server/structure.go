@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -312,7 +312,7 @@ func (c *Conn) SequenceValues(names []tablestream.Name) (values []tablescan.Sequ
 
 // sequenceSelection returns what follows SELECT in the query for the state of a sequence.
 func sequenceSelection(name tablestream.Name) string {
-	quoted := QuoteTable(cdc.TableID{Namespace: name.Namespace, Name: name.Table})
+	quoted := QuoteTable(sourcedb.TableID{Namespace: name.Namespace, Name: name.Table})
 	return "last_value, is_called, seqincrement FROM " + quoted + ", pg_sequence " +
 		"WHERE seqrelid = " + QuoteText(quoted) + "::regclass"
 }
@@ -346,12 +346,12 @@ WHERE NOT EXISTS (SELECT FROM pg_depend WHERE classid = o.catalog AND objid = o.
 ORDER BY 3, 1, 2`
 
 // OtherObjects returns the views, routines, sequences and types beside some tables that no replica gets.
-func (c *Conn) OtherObjects(oids []uint32) (omissions []cdc.Omission, err error) {
+func (c *Conn) OtherObjects(oids []uint32) (omissions []sourcedb.Omission, err error) {
 	rows, err := c.Query(strings.Replace(otherObjectsQuery, "OIDS", join(oids, formatOID), 1))
 	for _, row := range rows {
 		f := fields(row)
-		omissions = append(omissions, cdc.Omission{
-			Table:  cdc.TableID{Namespace: f.text(), Name: f.text()},
+		omissions = append(omissions, sourcedb.Omission{
+			Table:  sourcedb.TableID{Namespace: f.text(), Name: f.text()},
 			Reason: "only schema: database copies " + f.text(),
 		})
 	}

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 )
 
@@ -17,13 +17,13 @@ type Survey struct {
 	HasTimescaleDB bool // only set by [Conn.FoldHypertables]
 
 	byOID map[uint32]*Table
-	byID  map[cdc.TableID]*Table
+	byID  map[sourcedb.TableID]*Table
 }
 
 // Table is a table that is not the server's own.
 type Table struct {
 	OID           uint32
-	ID            cdc.TableID
+	ID            sourcedb.TableID
 	IsPartitioned bool
 	IsUnlogged    bool
 	Identity      byte   // see [pgoutput.IdentityDefault]
@@ -216,7 +216,7 @@ func (s *Survey) Table(oid uint32) *Table {
 }
 
 // TableNamed returns the table with a name, or nil.
-func (s *Survey) TableNamed(id cdc.TableID) *Table {
+func (s *Survey) TableNamed(id sourcedb.TableID) *Table {
 	return s.byID[id]
 }
 
@@ -271,7 +271,7 @@ FROM pg_publication p WHERE p.pubname IN (%s)`
 
 // Survey reads all tables, and those of the named publications that exist. main is the one for updates and deletes.
 func (c *Conn) Survey(main string, others ...string) (*Survey, error) {
-	s := &Survey{Publications: map[string]*Publication{}, byOID: map[uint32]*Table{}, byID: map[cdc.TableID]*Table{}}
+	s := &Survey{Publications: map[string]*Publication{}, byOID: map[uint32]*Table{}, byID: map[sourcedb.TableID]*Table{}}
 
 	// Without one snapshot, a table that gets its replica identity and is published meanwhile would seem to be published
 	// without one.
@@ -311,7 +311,7 @@ func (c *Conn) surveyTables(s *Survey) error {
 		f := fields(row)
 		t := &Table{
 			OID:           f.oid(),
-			ID:            cdc.TableID{Namespace: f.text(), Name: f.text()},
+			ID:            sourcedb.TableID{Namespace: f.text(), Name: f.text()},
 			IsPartitioned: f.flag(),
 			IsUnlogged:    f.flag(),
 			Identity:      f.letter(),
@@ -429,7 +429,7 @@ func (c *Conn) readMembers(p *Publication) error {
 }
 
 // ViewsAndForeignTables returns the names of [Conn.Views].
-func (c *Conn) ViewsAndForeignTables() (ids []cdc.TableID, _ error) {
+func (c *Conn) ViewsAndForeignTables() (ids []sourcedb.TableID, _ error) {
 	views, err := c.Views()
 	for _, v := range views {
 		ids = append(ids, v.ID)

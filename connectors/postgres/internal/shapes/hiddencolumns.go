@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
@@ -30,8 +30,8 @@ type HiddenColumn struct {
 }
 
 // TableID returns the name that the column's table had.
-func (c HiddenColumn) TableID() cdc.TableID {
-	return cdc.TableID{Namespace: c.Name[0], Name: c.Name[1]}
+func (c HiddenColumn) TableID() sourcedb.TableID {
+	return sourcedb.TableID{Namespace: c.Name[0], Name: c.Name[1]}
 }
 
 // placeIn returns the index of the column in a shape, or -1. details are those of the shape.
@@ -131,7 +131,7 @@ func (h HiddenColumns) Remember(sh Shape, rules *relational.ColumnRules) (Hidden
 	own := h.Of(r.OID)
 	known := len(own)
 
-	add := func(place int, table cdc.TableID, name string) {
+	add := func(place int, table sourcedb.TableID, name string) {
 		column := HiddenColumn{
 			Table: r.OID,
 			Name:  [3]string{table.Namespace, table.Name, name},

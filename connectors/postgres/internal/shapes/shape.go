@@ -3,7 +3,7 @@ package shapes
 import (
 	"slices"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
@@ -18,8 +18,8 @@ type Shape struct {
 }
 
 // IDOf returns the name of a relation.
-func IDOf(r *pgoutput.Relation) cdc.TableID {
-	return cdc.TableID{Namespace: r.Schema, Name: r.Name}
+func IDOf(r *pgoutput.Relation) sourcedb.TableID {
+	return sourcedb.TableID{Namespace: r.Schema, Name: r.Name}
 }
 
 // Details returns the catalog's column for each column of the relation, or nil where none fits any more.

@@ -8,6 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational"
 	"github.com/penstockio/penstock/connectors/postgres/internal/captures"
 	"github.com/penstockio/penstock/connectors/postgres/internal/config"
@@ -30,10 +31,10 @@ type tableChecker struct {
 	*checker
 	factory *captures.Factory
 
-	counts  map[string]int           // of the findings, by their format
-	columns map[cdc.TableID][]string // of the tables that were checked
-	types   []string                 // of those columns, as schema.table.type
-	topics  map[string]cdc.TableID
+	counts  map[string]int                // of the findings, by their format
+	columns map[sourcedb.TableID][]string // of the tables that were checked
+	types   []string                      // of those columns, as schema.table.type
+	topics  map[string]sourcedb.TableID
 	risks   cdc.Risks
 }
 
@@ -43,12 +44,12 @@ func (c *checker) checkReload() error {
 	if err != nil {
 		return err
 	}
-	var captured []cdc.TableID
+	var captured []sourcedb.TableID
 	for _, table := range coverage.Readable() {
 		captured = append(captured, table.ID)
 	}
 
-	return c.CheckReload(captured, func(id cdc.TableID) (bool, error) {
+	return c.CheckReload(captured, func(id sourcedb.TableID) (bool, error) {
 		table := coverage.TableNamed(id)
 		if table.HasKey {
 			return true, nil
@@ -73,7 +74,7 @@ func (c *checker) checkSignalTable() {
 		c.Warn(key, "%s=%s names no table, so no signals are read from it; the form is schema.table", key, c.SignalTable)
 	case len(tables) == 0:
 		c.Warn(key, "there is no table %s. Run: CREATE TABLE %s (id text PRIMARY KEY, type text NOT NULL, data text)",
-			c.SignalTable, server.QuoteTable(cdc.TableID{Namespace: schema, Name: name}))
+			c.SignalTable, server.QuoteTable(sourcedb.TableID{Namespace: schema, Name: name}))
 	case c.coverage.Main != nil && !c.coverage.MayAddTables() &&
 		c.coverage.PublicationOf(tables[0], c.coverage.PublicationNames()) == nil:
 		c.Warn(key, "no signals come from table %s, since it is not published. Run %s",
@@ -109,8 +110,8 @@ func (c *checker) checkTables() {
 		checker: c,
 		factory: captures.NewFactory(c.Settings, connectapi.StringSchema, nil),
 		counts:  map[string]int{},
-		columns: map[cdc.TableID][]string{},
-		topics:  map[string]cdc.TableID{},
+		columns: map[sourcedb.TableID][]string{},
+		topics:  map[string]sourcedb.TableID{},
 	}
 	for _, table := range tables {
 		if definition := definitions[table.OID]; definition != nil {
@@ -165,7 +166,7 @@ func (c *checker) checkForeignTables() {
 
 	var named []*server.Table
 	for _, row := range rows {
-		if id := (cdc.TableID{Namespace: row[0], Name: row[len(row)-1]}); c.IsCaptured(id) {
+		if id := (sourcedb.TableID{Namespace: row[0], Name: row[len(row)-1]}); c.IsCaptured(id) {
 			named = append(named, &server.Table{ID: id})
 		}
 	}
@@ -283,7 +284,7 @@ func (t *tableChecker) checkReplicas(definitions map[uint32]*server.Definition) 
 	}
 }
 
-func (t *tableChecker) checkNames(events *cdc.Table) {
+func (t *tableChecker) checkNames(events *sourcedb.Table) {
 	id, topic := events.ID, t.TopicOf(events.ID)
 	switch other, isTaken := t.topics[strings.ToLower(topic)]; {
 	case isTaken && t.TopicOf(other) == topic:

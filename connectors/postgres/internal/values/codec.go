@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/internal/relational/types"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 )
@@ -64,7 +64,7 @@ type Codec struct {
 	// Binary takes values in PostgreSQL's binary format instead of texts. It is nil for most types.
 	Binary *Codec
 
-	description cdc.Column
+	description sourcedb.Column
 	encode      encoder
 	isOptional  bool // the schema is; that of a geometry is optional even if the column is NOT NULL
 
@@ -219,7 +219,7 @@ func (c *Codec) asField(value []byte) []byte {
 }
 
 // Describe returns the column with its schema.
-func (c *Codec) Describe() cdc.Column {
+func (c *Codec) Describe() sourcedb.Column {
 	return c.description
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 const (
@@ -20,9 +20,9 @@ const (
 )
 
 // describe returns a column with the type name, the length and the scale that Debezium propagates in its stream.
-func describe(c Column, schema *connectapi.Schema) cdc.Column {
+func describe(c Column, schema *connectapi.Schema) sourcedb.Column {
 	t, modifier := c.Type.withoutDomains(c.Modifier)
-	description := cdc.Column{
+	description := sourcedb.Column{
 		Name:     c.Name,
 		Schema:   schema,
 		TypeName: strings.ToUpper(c.Type.Name),

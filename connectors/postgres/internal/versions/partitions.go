@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
@@ -122,7 +122,7 @@ func (n Note) BoundsOf(partition uint32) *tablestream.Scope {
 //
 // The catalog does not tell VACUUM FULL from TRUNCATE, nor whether a table had rows when it was attached. The partition itself may.
 // TRUNCATE removes all rows, and ALTER TABLE writes them again, so neither has happened if a row is older than the last look.
-func (c *Catalog) ProbePartitions(conn *server.Conn, known cdc.Version) (err error) {
+func (c *Catalog) ProbePartitions(conn *server.Conn, known sourcedb.Version) (err error) {
 	before := NoteOf(known)
 	c.Intact = map[uint32]bool{}
 	for _, partition := range c.Table.WithPartitions()[1:] {
@@ -147,10 +147,10 @@ func (c *Catalog) ProbePartitions(conn *server.Conn, known cdc.Version) (err err
 
 // ChangedPartitions returns the old and the new rows of the partitions that were attached, detached, dropped, truncated or
 // rewritten between two versions, or that may have been written while they were not published. It returns nil if there are none.
-func (c *Catalog) ChangedPartitions(known, next cdc.Version) *cdc.PartitionChange {
+func (c *Catalog) ChangedPartitions(known, next sourcedb.Version) *sourcedb.PartitionChange {
 	before, now := NoteOf(known), NoteOf(next)
 	var bounds *tablestream.Scope
-	var change cdc.PartitionChange
+	var change sourcedb.PartitionChange
 	for oid := range before.Partitions {
 		if c.Partitions[oid] == nil {
 			bounds, change.Reason = bounds.Union(before.BoundsOf(oid)), "a partition was dropped or detached"

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
@@ -19,7 +19,7 @@ import (
 
 // NoteWrite returns the note of a version after a transaction has written to a partition that the server has just described.
 // isVisible says whether the catalog has seen that transaction.
-func (c *Catalog) NoteWrite(v cdc.Version, partition, xid uint32, isVisible bool) string {
+func (c *Catalog) NoteWrite(v sourcedb.Version, partition, xid uint32, isVisible bool) string {
 	note := NoteOf(v)
 	if note.Partitions[partition] == "" { // no look has seen it, so no bounds are taken for granted
 		if !c.mayHaveCreated(xid, partition) || slices.Contains(note.FilledAtBirth, partition) {

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/postgres/internal/pgoutput"
 	"github.com/penstockio/penstock/connectors/postgres/internal/publications"
@@ -52,7 +52,7 @@ type Note struct {
 }
 
 // NoteOf returns the note of a version. It is zero for a table that has none yet.
-func NoteOf(v cdc.Version) (n Note) {
+func NoteOf(v sourcedb.Version) (n Note) {
 	_ = json.Unmarshal([]byte(v.Note), &n)
 	return n
 }
@@ -93,7 +93,7 @@ type Truncation struct {
 // ComputesGenerated reports whether the next version of a table has the generated columns that the stream lacks. mode is
 // replica.generated.columns. With auto, a table that is replicated without them keeps its columns: one of them may be made of a
 // masked column, and no rule would hide it. known may also be the last version of a table that this one has replaced.
-func ComputesGenerated(mode string, known cdc.Version, oid uint32, d *server.Definition) bool {
+func ComputesGenerated(mode string, known sourcedb.Version, oid uint32, d *server.Definition) bool {
 	note := NoteOf(known)
 	isReplacement := known.Number != 0 && known.Number != oid // the numbers of its columns say nothing about their age
 	wasLeftOut := func(c server.Column) bool {
@@ -194,7 +194,7 @@ func (c *Catalog) isBackfilled(number int64, before Note) bool {
 
 // MissingValue returns the value that all older rows got when a column was added after the known version. It is zero if they may
 // have different ones, or if a rewrite has removed the value from the catalog.
-func (c *Catalog) MissingValue(id string, known cdc.Version) (shared server.MissingValue) {
+func (c *Catalog) MissingValue(id string, known sourcedb.Version) (shared server.MissingValue) {
 	number, _ := strconv.ParseInt(id, 10, 64)
 	before := NoteOf(known)
 	if c.Storage == nil || len(known.Columns) == 0 || number <= before.LastColumn || c.Storage.File != before.File {
@@ -232,11 +232,11 @@ func markOf(partition *server.Storage) string {
 }
 
 // version returns the version for a relation whose columns have these numbers, and whether it has all columns of the key.
-func (c *Catalog) version(r *pgoutput.Relation, numbers []int64, known cdc.Version) (v cdc.Version, hasKey bool) {
+func (c *Catalog) version(r *pgoutput.Relation, numbers []int64, known sourcedb.Version) (v sourcedb.Version, hasKey bool) {
 	before, knownNumbers := NoteOf(known), numbersOf(known)
-	v = cdc.Version{ID: cdc.TableID{Namespace: r.Schema, Name: r.Name}, Number: r.OID}
+	v = sourcedb.Version{ID: sourcedb.TableID{Namespace: r.Schema, Name: r.Name}, Number: r.OID}
 	for i, number := range numbers {
-		v.Columns = append(v.Columns, cdc.ColumnVersion{
+		v.Columns = append(v.Columns, sourcedb.ColumnVersion{
 			ID:           strconv.FormatInt(number, 10),
 			Name:         r.Columns[i].Name,
 			IsBackfilled: !slices.Contains(knownNumbers, number) && c.isBackfilled(number, before),
@@ -254,7 +254,7 @@ func (c *Catalog) version(r *pgoutput.Relation, numbers []int64, known cdc.Versi
 	return v, len(v.Key) > 0 || r.Identity == pgoutput.IdentityFull
 }
 
-func numbersOf(v cdc.Version) []int64 {
+func numbersOf(v sourcedb.Version) []int64 {
 	numbers := make([]int64, len(v.Columns))
 	for i, column := range v.Columns {
 		numbers[i], _ = strconv.ParseInt(column.ID, 10, 64)
@@ -263,7 +263,7 @@ func numbersOf(v cdc.Version) []int64 {
 }
 
 // Next returns the version that the table has in the catalog, without its Table. r is what the stream would say of it.
-func (c *Catalog) Next(r *pgoutput.Relation, known cdc.Version) cdc.Version {
+func (c *Catalog) Next(r *pgoutput.Relation, known sourcedb.Version) sourcedb.Version {
 	var numbers []int64
 	for _, column := range r.Columns {
 		numbers = append(numbers, c.numberOf(column.Name))
@@ -369,7 +369,7 @@ func mayHaveRepeatedKeys(before, now Note) bool {
 }
 
 // HasLeftPublication reports whether the table may have been written while it was not published, after the known version.
-func (c *Catalog) HasLeftPublication(known cdc.Version) bool {
+func (c *Catalog) HasLeftPublication(known sourcedb.Version) bool {
 	return c.hasLeftPublication(NoteOf(known), Note{Membership: c.membership()})
 }
 
@@ -401,14 +401,14 @@ func (c *Catalog) mayHaveRewrittenRows(writer uint32) bool {
 
 // Settle returns the version that a Relation message means, without its Table, and whether the catalog settles that. The
 // catalog is at least as new as the message. Its Definition is nil if the table is gone.
-func (c *Catalog) Settle(r *pgoutput.Relation, known cdc.Version) (_ cdc.Version, isSettled bool) {
+func (c *Catalog) Settle(r *pgoutput.Relation, known sourcedb.Version) (_ sourcedb.Version, isSettled bool) {
 	if c.Definition == nil || c.Storage == nil {
-		known.ID = cdc.TableID{Namespace: r.Schema, Name: r.Name}
+		known.ID = sourcedb.TableID{Namespace: r.Schema, Name: r.Name}
 		lacksKey := len(known.Key) == 0 && r.Identity != pgoutput.IdentityFull || slices.ContainsFunc(r.Columns,
 			func(column pgoutput.Column) bool {
 				return !column.IsInIdentity && slices.Contains(known.Key, column.Name)
 			})
-		haveSameName := func(a pgoutput.Column, b cdc.ColumnVersion) bool { return a.Name == b.Name }
+		haveSameName := func(a pgoutput.Column, b sourcedb.ColumnVersion) bool { return a.Name == b.Name }
 		return known, slices.EqualFunc(r.Columns, known.Columns, haveSameName) && !lacksKey
 	}
 
@@ -439,9 +439,9 @@ func (c *Catalog) Settle(r *pgoutput.Relation, known cdc.Version) (_ cdc.Version
 	return v, hasKey
 }
 
-// LaterNames returns the value for [cdc.Version.LaterNames]: the names that the catalog has for those of some columns that were
+// LaterNames returns the value for [sourcedb.Version.LaterNames]: the names that the catalog has for those of some columns that were
 // renamed since.
-func (c *Catalog) LaterNames(columns []cdc.ColumnVersion) map[string][]string {
+func (c *Catalog) LaterNames(columns []sourcedb.ColumnVersion) map[string][]string {
 	if c.Storage == nil {
 		return nil
 	}

@@ -3,13 +3,13 @@ package versions
 import (
 	"testing"
 
-	"github.com/penstockio/penstock/connect-api/cdc"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connectors/postgres/internal/server"
 )
 
 func TestGeneratedColumnsStayLeftOutWhereverAReplacementHasThem(t *testing.T) {
 	const original, replacement = 20000, 20001
-	known := cdc.Version{Number: original, Note: Note{LastColumn: 2}.String()}
+	known := sourcedb.Version{Number: original, Note: Note{LastColumn: 2}.String()}
 	d := &server.Definition{Columns: []server.Column{
 		{Number: 1, Name: "email", Generated: ' '},
 		{Number: 2, Name: "added", Generated: ' '},
@@ -22,15 +22,15 @@ func TestGeneratedColumnsStayLeftOutWhereverAReplacementHasThem(t *testing.T) {
 	if !ComputesGenerated("auto", known, original, d) {
 		t.Error("a table lacks a generated column that was added to it")
 	}
-	if !ComputesGenerated("auto", cdc.Version{}, replacement, d) {
+	if !ComputesGenerated("auto", sourcedb.Version{}, replacement, d) {
 		t.Error("a new table lacks its generated column")
 	}
 }
 
 func TestANoteWithoutExpressionsCausesAResyncOnlyIfAVirtualColumnWasAltered(t *testing.T) {
 	const stored = `{"file":7,"membership":[0,0],"last_column":2,"writers":{"1":700,"2":700}}`
-	known := cdc.Version{Note: stored, Columns: []cdc.ColumnVersion{{ID: "1", Name: "id"}, {ID: "2", Name: "v"}}}
-	next := func(known cdc.Version, writer, expression uint32) cdc.Version {
+	known := sourcedb.Version{Note: stored, Columns: []sourcedb.ColumnVersion{{ID: "1", Name: "id"}, {ID: "2", Name: "v"}}}
+	next := func(known sourcedb.Version, writer, expression uint32) sourcedb.Version {
 		c := Catalog{
 			Table:      &server.Table{},
 			Definition: &server.Definition{Columns: []server.Column{{Number: 1, Name: "id"}, {Number: 2, Name: "v", Generated: 'v'}}},

@@ -36,7 +36,7 @@ type Link struct {
 	Columns []string `json:"columns,omitempty"`
 
 	ParentColumns []string `json:"parent_columns,omitempty"` // in the table of a link that has this one in Next
-	IgnoresCase   bool     `json:"ignores_case,omitempty"`   // see [Match]
+	IgnoresCase   bool     `json:"ignores_case,omitempty"`   // see [tablescan.Match]
 
 	Next  []int    `json:"next,omitempty"`  // indexes of the links that refer to its table
 	Whole []string `json:"whole,omitempty"` // the topics of the tables in which any row may have changed

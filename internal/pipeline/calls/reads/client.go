@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 )
 
-// Client makes the requests of a session. It is not safe for concurrent use. After an error that is no [Problem], it can only be
+// Client makes the requests of a session. It is not safe for concurrent use. After an error that is no [tablescan.Problem], it can only be
 // closed.
 type Client struct {
 	connectapi.Scanner

@@ -30,7 +30,7 @@ func (c Client) HighestKey(ctx context.Context) (place int64, exists bool, err e
 	return c.NthKey(ctx, tablescan.AllRows(), 0)
 }
 
-// DigestsIn is like [Client.DigestsWithExceptions] for the rows of a range. Any other range than [AllRows] needs a source that
+// DigestsIn is like [Client.DigestsWithExceptions] for the rows of a range. Any other range than [tablescan.AllRows] needs a source that
 // has served [Client.NthKey], or a target whose [Client.RangeRows] is not 0.
 func (c Client) DigestsIn(
 	ctx context.Context, r tablescan.Range, rowsPerSecond int, each func(key []byte, hash uint64) error,

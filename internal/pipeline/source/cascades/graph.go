@@ -3,29 +3,13 @@ package cascades
 import (
 	"slices"
 	"strings"
+
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
-
-// TableID names a table. Joined documents have an ID without a namespace.
-type TableID struct {
-	Namespace string `json:"namespace"`
-	Name      string `json:"name"`
-}
-
-func (id TableID) String() string { return id.Namespace + "." + id.Name }
-
-// ForeignKey is one whose effects the log lacks.
-type ForeignKey struct {
-	Table, Parent          TableID
-	Columns, ParentColumns []string
-
-	ActsOnDelete, ActsOnUpdate bool
-	DeletesRows                bool // a delete of a parent deletes its rows, instead of changing them
-	IgnoresCase                bool
-}
 
 // Link is a foreign key in the graph of all.
 type Link struct {
-	ForeignKey
+	sourcedb.ForeignKey
 	IsChangedByOthers bool // another link may change its ParentColumns
 
 	next []*Link // through which its effects may spread
@@ -33,11 +17,11 @@ type Link struct {
 
 // graph has the links of all tables.
 type graph struct {
-	byParent, byChild map[TableID][]*Link
+	byParent, byChild map[sourcedb.TableID][]*Link
 }
 
-func newGraph(keys []ForeignKey) graph {
-	g := graph{byParent: map[TableID][]*Link{}, byChild: map[TableID][]*Link{}}
+func newGraph(keys []sourcedb.ForeignKey) graph {
+	g := graph{byParent: map[sourcedb.TableID][]*Link{}, byChild: map[sourcedb.TableID][]*Link{}}
 	for _, key := range keys {
 		l := &Link{ForeignKey: key}
 		g.byParent[key.Parent], g.byChild[key.Table] = append(g.byParent[key.Parent], l), append(g.byChild[key.Table], l)
@@ -46,9 +30,9 @@ func newGraph(keys []ForeignKey) graph {
 	for child, links := range g.byChild {
 		for _, l := range links {
 			for _, next := range g.byParent[child] {
-				changesValues := next.ActsOnUpdate && overlap(l.Columns, next.ParentColumns)
+				changesValues := next.OnUpdate != sourcedb.NoEffect && overlap(l.Columns, next.ParentColumns)
 				next.IsChangedByOthers = next.IsChangedByOthers || changesValues
-				if changesValues || l.DeletesRows && next.ActsOnDelete {
+				if changesValues || l.OnDelete == sourcedb.DeletesRows && next.OnDelete != sourcedb.NoEffect {
 					l.next = append(l.next, next)
 				}
 			}
@@ -58,7 +42,7 @@ func newGraph(keys []ForeignKey) graph {
 }
 
 // LinksFrom returns the links of which a table is the parent.
-func (g *graph) LinksFrom(parent TableID) []*Link { return g.byParent[parent] }
+func (g *graph) LinksFrom(parent sourcedb.TableID) []*Link { return g.byParent[parent] }
 
 // LinksOf returns the links by which a cascade has changed its table.
 func (g *graph) LinksOf(c *Cascade) []*Link {
@@ -83,7 +67,7 @@ func (g *graph) LinksBelow(c *Cascade) []*Link {
 }
 
 // reaches reports whether a cascade may have changed a table.
-func (g *graph) reaches(c *Cascade, id TableID) bool {
+func (g *graph) reaches(c *Cascade, id sourcedb.TableID) bool {
 	return c.Table == id || slices.ContainsFunc(g.LinksBelow(c), func(l *Link) bool { return l.Table == id })
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 )
 
@@ -21,8 +22,8 @@ const (
 
 // Cascade has the values of one foreign key. Its exported fields are stored.
 type Cascade struct {
-	Table    TableID           `json:"table"`
-	Parent   TableID           `json:"parent,omitzero"`
+	Table    sourcedb.TableID  `json:"table"`
+	Parent   sourcedb.TableID  `json:"parent,omitzero"`
 	Columns  []string          `json:"columns,omitempty"` // none: any row of the table may have changed
 	Values   []tablescan.Tuple `json:"values,omitempty"`
 	IsUpdate bool              `json:"update,omitempty"` // its parents have got other values
@@ -72,7 +73,7 @@ type Origin struct {
 
 // Documents has the IDs of the joined documents that need a cascade of their own for one of a table.
 type Documents struct {
-	ByValue, Whole []TableID
+	ByValue, Whole []sourcedb.TableID
 }
 
 // Queue has the cascades that are not repaired yet. Its zero value is empty, and has no foreign keys.
@@ -94,7 +95,7 @@ type Queue struct {
 }
 
 // SetForeignKeys replaces all links.
-func (q *Queue) SetForeignKeys(keys []ForeignKey) {
+func (q *Queue) SetForeignKeys(keys []sourcedb.ForeignKey) {
 	q.graph, q.watched = newGraph(keys), nil
 	clear(q.restUntil)
 }
@@ -167,7 +168,7 @@ func (q *Queue) open(like Cascade) *Cascade {
 }
 
 // AddWhole queues a verification of a whole table.
-func (q *Queue) AddWhole(id TableID, o Origin) { q.open(Cascade{Table: id, origin: o}) }
+func (q *Queue) AddWhole(id sourcedb.TableID, o Origin) { q.open(Cascade{Table: id, origin: o}) }
 
 // Add queues a value of a link's parent. isUpdate says that the parent has got other values.
 func (q *Queue) Add(l *Link, o Origin, value tablescan.Tuple, isUpdate bool) {
@@ -255,7 +256,7 @@ func (q *Queue) NoteRepaired(tables Tables, topic string, keys []tablescan.Tuple
 }
 
 // NoteReplaced is for a table whose rows are about to be loaded or truncated. It reports whether a cascade may have changed those.
-func (q *Queue) NoteReplaced(id TableID) bool {
+func (q *Queue) NoteReplaced(id sourcedb.TableID) bool {
 	for _, l := range q.byParent[id] {
 		if o, isWatched := q.WatcherOf(l); isWatched {
 			q.AddWhole(l.Table, o)
@@ -266,7 +267,7 @@ func (q *Queue) NoteReplaced(id TableID) bool {
 
 // NoteLoaded is called when the ranges of a table are stored in some targets. Each range was read before or after a cascade that
 // is queued, so those targets can't tell what the others lack.
-func (q *Queue) NoteLoaded(id TableID, targets []string) {
+func (q *Queue) NoteLoaded(id sourcedb.TableID, targets []string) {
 	q.NoteReplaced(id)
 	if i := q.indexOfDeferred(id); i >= 0 {
 		q.open(Cascade{Table: id, IsOvertaken: q.deferred[i].IsOvertaken, origin: q.deferred[i].origin}).wasDeferred = true
@@ -299,7 +300,7 @@ func (q *Queue) deferVerifications(tables Tables, c *Cascade) map[string]string 
 	return loading
 }
 
-func (q *Queue) addDeferred(id TableID, cause *Cascade) {
+func (q *Queue) addDeferred(id sourcedb.TableID, cause *Cascade) {
 	i := q.indexOfDeferred(id)
 	if i < 0 {
 		i, q.deferred = len(q.deferred), append(q.deferred, &Cascade{Table: id, AwaitsLoad: true, origin: cause.origin})
@@ -310,7 +311,7 @@ func (q *Queue) addDeferred(id TableID, cause *Cascade) {
 	q.deferred[i].IsOvertaken, q.isChanged = q.deferred[i].IsOvertaken || isOvertaken, true
 }
 
-func (q *Queue) indexOfDeferred(id TableID) int {
+func (q *Queue) indexOfDeferred(id sourcedb.TableID) int {
 	return slices.IndexFunc(q.deferred, func(c *Cascade) bool { return c.Table == id })
 }
 

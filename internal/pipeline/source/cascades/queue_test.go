@@ -8,16 +8,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 )
 
-var orders, items = TableID{"shop", "orders"}, TableID{"shop", "items"}
+var orders, items = sourcedb.TableID{Namespace: "shop", Name: "orders"}, sourcedb.TableID{Namespace: "shop", Name: "items"}
 
 func newQueue() *Queue {
 	q := &Queue{}
-	q.SetForeignKeys([]ForeignKey{{
-		Table: items, Parent: orders, Columns: []string{"sale"}, ParentColumns: []string{"id"}, ActsOnDelete: true, DeletesRows: true,
+	q.SetForeignKeys([]sourcedb.ForeignKey{{
+		Table: items, Parent: orders, Columns: []string{"sale"}, ParentColumns: []string{"id"}, OnDelete: sourcedb.DeletesRows,
 	}})
 	return q
 }
@@ -63,9 +64,9 @@ func TestTooManyValuesLeadToAVerification(t *testing.T) {
 // loadingTopics are [Tables] whose topics are their names.
 type loadingTopics []string
 
-func (loadingTopics) Replicated(TableID) *Table     { return nil }
-func (loadingTopics) TopicOf(id TableID) string     { return id.Name }
-func (l loadingTopics) IsLoading(topic string) bool { return slices.Contains(l, topic) }
+func (loadingTopics) Replicated(sourcedb.TableID) *Table { return nil }
+func (loadingTopics) TopicOf(id sourcedb.TableID) string { return id.Name }
+func (l loadingTopics) IsLoading(topic string) bool      { return slices.Contains(l, topic) }
 
 func (l loadingTopics) LoadsFor(topic string) string {
 	if l.IsLoading(topic) {
@@ -174,9 +175,9 @@ func TestAHistoryIsLoadedAgainOnlyOnceForAnOvertakenCascade(t *testing.T) {
 
 func TestTablesThatReferToEachOtherDoNotLoadAHistoryInTurn(t *testing.T) {
 	q, taker := &Queue{}, &session{}
-	q.SetForeignKeys([]ForeignKey{
-		{Table: items, Parent: orders, Columns: []string{"sale"}, ParentColumns: []string{"id"}, ActsOnDelete: true, DeletesRows: true},
-		{Table: orders, Parent: items, Columns: []string{"first"}, ParentColumns: []string{"id"}, ActsOnDelete: true, DeletesRows: true},
+	q.SetForeignKeys([]sourcedb.ForeignKey{
+		{Table: items, Parent: orders, Columns: []string{"sale"}, ParentColumns: []string{"id"}, OnDelete: sourcedb.DeletesRows},
+		{Table: orders, Parent: items, Columns: []string{"first"}, ParentColumns: []string{"id"}, OnDelete: sourcedb.DeletesRows},
 	})
 	repair := func(loading loadingTopics, reloads map[string][]string) (wasOvertaken bool) {
 		wasOvertaken = q.queue[0].IsOvertaken
@@ -202,17 +203,17 @@ func TestTablesThatReferToEachOtherDoNotLoadAHistoryInTurn(t *testing.T) {
 }
 
 func TestOnlyACascadeThatMayReachTheSameRowsOvertakesAnUpdate(t *testing.T) {
-	shops, products, users := TableID{"shop", "shops"}, TableID{"shop", "products"}, TableID{"shop", "users"}
-	keys := []ForeignKey{
-		{Table: items, Parent: products, Columns: []string{"product"}, ParentColumns: []string{"id"}, ActsOnDelete: true},
-		{Table: TableID{"shop", "logins"}, Parent: users, Columns: []string{"user"}, ParentColumns: []string{"id"}, ActsOnDelete: true},
-		{Table: orders, Parent: shops, Columns: []string{"shop"}, ParentColumns: []string{"id"}, ActsOnUpdate: true},
-		{Table: items, Parent: orders, Columns: []string{"shop", "sale"}, ParentColumns: []string{"shop", "id"}, ActsOnUpdate: true},
+	shops, products, users := sourcedb.TableID{Namespace: "shop", Name: "shops"}, sourcedb.TableID{Namespace: "shop", Name: "products"}, sourcedb.TableID{Namespace: "shop", Name: "users"}
+	keys := []sourcedb.ForeignKey{
+		{Table: items, Parent: products, Columns: []string{"product"}, ParentColumns: []string{"id"}, OnDelete: sourcedb.ChangesRows},
+		{Table: sourcedb.TableID{Namespace: "shop", Name: "logins"}, Parent: users, Columns: []string{"user"}, ParentColumns: []string{"id"}, OnDelete: sourcedb.ChangesRows},
+		{Table: orders, Parent: shops, Columns: []string{"shop"}, ParentColumns: []string{"id"}, OnUpdate: sourcedb.ChangesRows},
+		{Table: items, Parent: orders, Columns: []string{"shop", "sale"}, ParentColumns: []string{"shop", "id"}, OnUpdate: sourcedb.ChangesRows},
 	}
 	tuple := func(text string) tablescan.Tuple { return tablescan.TupleOf(bytes.Fields([]byte(text))...) }
 	cases := []struct {
 		isUpdate bool
-		parent   TableID
+		parent   sourcedb.TableID
 		value    string
 		want     bool
 	}{
@@ -274,37 +275,37 @@ func TestTheNextCascadeRestsAsTheRepairAsksUnlessABarrierAwaitsIt(t *testing.T) 
 }
 
 func TestOnlyCascadesThatReachDifferentTablesAreRepairedAtOnce(t *testing.T) {
-	parts, notes := TableID{"shop", "parts"}, TableID{"shop", "notes"}
+	parts, notes := sourcedb.TableID{Namespace: "shop", Name: "parts"}, sourcedb.TableID{Namespace: "shop", Name: "notes"}
 	q, tables, later := &Queue{}, loadingTopics{}, time.Now().Add(time.Minute)
-	q.SetForeignKeys([]ForeignKey{deletingKey(items, orders), deletingKey(parts, items), deletingKey(notes, orders)})
+	q.SetForeignKeys([]sourcedb.ForeignKey{deletingKey(items, orders), deletingKey(parts, items), deletingKey(notes, orders)})
 	for _, l := range slices.Concat(q.LinksFrom(orders)[:1], q.LinksFrom(items), q.LinksFrom(orders)[1:]) {
 		q.Add(l, Origin{}, tablescan.TupleOf([]byte("1")), false)
 	}
 
-	if taken := takeAllDue(q, tables, later); !slices.Equal(taken, []TableID{items, notes}) {
+	if taken := takeAllDue(q, tables, later); !slices.Equal(taken, []sourcedb.TableID{items, notes}) {
 		t.Errorf("the cascades into %v are taken", taken)
 	}
 }
 
 func TestLaterCascadesDoNotOvertakeOneThatWaitsForTheirTables(t *testing.T) {
-	parts, notes := TableID{"shop", "parts"}, TableID{"shop", "notes"}
+	parts, notes := sourcedb.TableID{Namespace: "shop", Name: "parts"}, sourcedb.TableID{Namespace: "shop", Name: "notes"}
 	q, tables, later := &Queue{}, loadingTopics{}, time.Now().Add(time.Minute)
-	q.SetForeignKeys([]ForeignKey{deletingKey(items, orders), deletingKey(parts, items), deletingKey(notes, items)})
+	q.SetForeignKeys([]sourcedb.ForeignKey{deletingKey(items, orders), deletingKey(parts, items), deletingKey(notes, items)})
 	for _, l := range []*Link{q.LinksFrom(items)[0], q.LinksFrom(orders)[0], q.LinksFrom(items)[1]} {
 		q.Add(l, Origin{}, tablescan.TupleOf([]byte("1")), false)
 	}
 
-	if taken := takeAllDue(q, tables, later); !slices.Equal(taken, []TableID{parts}) {
+	if taken := takeAllDue(q, tables, later); !slices.Equal(taken, []sourcedb.TableID{parts}) {
 		t.Errorf("the cascades into %v are taken", taken)
 	}
 }
 
 func TestVerificationsRunTogetherAndDelayNoCascadeWithValues(t *testing.T) {
 	q, tables, later := &Queue{}, loadingTopics{}, time.Now().Add(time.Minute)
-	var keys []ForeignKey
-	var want []TableID
+	var keys []sourcedb.ForeignKey
+	var want []sourcedb.TableID
 	for i := range maxVerifications + 2 {
-		keys = append(keys, deletingKey(TableID{"shop", fmt.Sprint("child", i)}, orders))
+		keys = append(keys, deletingKey(sourcedb.TableID{"shop", fmt.Sprint("child", i)}, orders))
 	}
 	q.SetForeignKeys(keys)
 	for _, key := range keys {
@@ -318,11 +319,11 @@ func TestVerificationsRunTogetherAndDelayNoCascadeWithValues(t *testing.T) {
 	}
 }
 
-func deletingKey(table, parent TableID) ForeignKey {
-	return ForeignKey{Table: table, Parent: parent, Columns: []string{"p"}, ParentColumns: []string{"id"}, ActsOnDelete: true, DeletesRows: true}
+func deletingKey(table, parent sourcedb.TableID) sourcedb.ForeignKey {
+	return sourcedb.ForeignKey{Table: table, Parent: parent, Columns: []string{"p"}, ParentColumns: []string{"id"}, OnDelete: sourcedb.DeletesRows}
 }
 
-func takeAllDue(q *Queue, tables Tables, now time.Time) (taken []TableID) {
+func takeAllDue(q *Queue, tables Tables, now time.Time) (taken []sourcedb.TableID) {
 	for c := q.Due(tables, 0, now); c != nil; c = q.Due(tables, 0, now) {
 		q.Take(tables, c, &session{})
 		taken = append(taken, c.Table)

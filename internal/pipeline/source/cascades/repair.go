@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
@@ -12,10 +13,10 @@ import (
 // Tables describes what a source sends.
 type Tables interface {
 	// Replicated returns a table if its changes are followed, or will be after a load. Otherwise it returns nil.
-	Replicated(id TableID) *Table
+	Replicated(id sourcedb.TableID) *Table
 
 	// TopicOf returns the topic of a table or of documents, or "" if nothing of them is sent.
-	TopicOf(id TableID) string
+	TopicOf(id sourcedb.TableID) string
 
 	// IsLoading reports whether a topic's table is being loaded into all its targets.
 	IsLoading(topic string) bool
@@ -128,7 +129,7 @@ func (g *graph) withShortcuts(links []*Link) ([]*Link, map[*Link][]reads.Shortcu
 
 // shortcutOver returns a link from the parent of one link to the table of the next, and the indexes of the values that it passes down.
 func shortcutOver(l, next *Link) (direct *Link, texts []int) {
-	direct = &Link{ForeignKey: ForeignKey{Table: next.Table, Parent: l.Parent, IgnoresCase: next.IgnoresCase}, next: next.next}
+	direct = &Link{ForeignKey: sourcedb.ForeignKey{Table: next.Table, Parent: l.Parent, IgnoresCase: next.IgnoresCase}, next: next.next}
 	for i, name := range next.ParentColumns {
 		if at := indexOfName(l.Columns, name); at >= 0 {
 			texts = append(texts, at)
@@ -146,7 +147,7 @@ func (g *graph) topicsReachedBy(tables Tables, c *Cascade) []string {
 
 // linksReachedBy is like LinksBelow, but begins with a link that only names the cascade's own table.
 func (g *graph) linksReachedBy(c *Cascade) []*Link {
-	return append([]*Link{{ForeignKey: ForeignKey{Table: c.Table}}}, g.LinksBelow(c)...)
+	return append([]*Link{{ForeignKey: sourcedb.ForeignKey{Table: c.Table}}}, g.LinksBelow(c)...)
 }
 
 // appendTopics appends those of the replicated tables that some links change, each once.

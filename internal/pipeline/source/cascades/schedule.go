@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 )
 
@@ -30,13 +31,13 @@ type Taker interface {
 // which the repair of another may change, or for which an earlier one waits. But a cascade with values never waits for the
 // verification of a whole table, which may take much longer. [Queue.NoteRepaired] makes up for that.
 func (q *Queue) Due(tables Tables, barrier int64, now time.Time) *Cascade {
-	forValues, forWhole, verifications := map[TableID]bool{}, map[TableID]bool{}, 0
-	reserve := func(c *Cascade, reserved map[TableID]bool) {
+	forValues, forWhole, verifications := map[sourcedb.TableID]bool{}, map[sourcedb.TableID]bool{}, 0
+	reserve := func(c *Cascade, reserved map[sourcedb.TableID]bool) {
 		for _, l := range q.linksReachedBy(c) {
 			reserved[l.Table] = true
 		}
 	}
-	meets := func(c *Cascade, reserved map[TableID]bool) bool {
+	meets := func(c *Cascade, reserved map[sourcedb.TableID]bool) bool {
 		return slices.ContainsFunc(q.linksReachedBy(c), func(l *Link) bool { return reserved[l.Table] })
 	}
 
@@ -73,7 +74,7 @@ func (c *Cascade) isBeingVerified() bool { return c.taker != nil && c.IsWhole() 
 
 // restKey tells the pause after the verification of a table from that after a search in it.
 type restKey struct {
-	table   TableID
+	table   sourcedb.TableID
 	isWhole bool
 }
 

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
 // shop is a memory whose column reviews.stars has a type. It counts the reviews that are read, and keeps the last documents.
@@ -43,7 +43,7 @@ func newShop(t *testing.T, stars *connectapi.Schema) *shop {
 	return s
 }
 
-func (s *shop) review(values ...string) *rules.Row {
+func (s *shop) review(values ...string) *sourcedb.Row {
 	row := rowOf(values[:3]...)
 	text := values[3]
 	if text == "NULL" {
@@ -69,7 +69,7 @@ func (s *shop) review(values ...string) *rules.Row {
 	return row
 }
 
-func (s *shop) Read(ctx context.Context, q Query, each func(*rules.Row) error) error {
+func (s *shop) Read(ctx context.Context, q Query, each func(*sourcedb.Row) error) error {
 	if q.Table.Name.Table != "reviews" {
 		return s.memory.Read(ctx, q, each)
 	}
@@ -116,7 +116,7 @@ func (s *shop) load(keys ...string) {
 	must(s.t, s.plan.NewBuilder(s).Refresh(s.t.Context(), tuples, s.emit))
 }
 
-func (s *shop) insert(table int, row *rules.Row) {
+func (s *shop) insert(table int, row *sourcedb.Row) {
 	s.t.Helper()
 	must(s.t, s.queue.Note(Change{Table: s.tables[table].Name, After: row, CommittedMillis: s.now.UnixMilli()}))
 	must(s.t, s.queue.Follow(s.t.Context(), s.builder, s.emit))

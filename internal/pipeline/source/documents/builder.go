@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
@@ -106,7 +107,7 @@ func (p *Plan) NewBuilder(reader Reader) *Builder {
 }
 
 // Add adds a row of the root to those whose documents Flush reads.
-func (b *Builder) Add(source *rules.Row) (err error) {
+func (b *Builder) Add(source *sourcedb.Row) (err error) {
 	var r root
 	if r.key, err = b.projections[0].AppendKey(nil, source); err != nil {
 		return err
@@ -187,7 +188,7 @@ func (b *Builder) Refresh(ctx context.Context, keys []tablescan.Tuple, emit Emit
 
 	defer b.dropRoots()
 	isTooLarge := false
-	err := b.reader.Read(ctx, q, func(source *rules.Row) error {
+	err := b.reader.Read(ctx, q, func(source *sourcedb.Row) error {
 		key := b.texts.tupleOf(n, n.columns, source)
 		if isTooLarge = b.rootBytes >= maxRootBytes; isTooLarge || !isMissing[key] {
 			return nil // an error might cost the reader its connection
@@ -227,7 +228,7 @@ func (b *Builder) addMissing(c Columns, key tablescan.Tuple) error {
 		fields[column] = encoded[start:in.Offset()]
 	}
 
-	var source rules.Row
+	var source sourcedb.Row
 	for _, field := range fields {
 		source.Data = append(source.Data, field...)
 		source.Ends = append(source.Ends, len(source.Data))
@@ -237,7 +238,7 @@ func (b *Builder) addMissing(c Columns, key tablescan.Tuple) error {
 	return err
 }
 
-func (b *Builder) newRow(n *node, source *rules.Row) (_ *row, err error) {
+func (b *Builder) newRow(n *node, source *sourcedb.Row) (_ *row, err error) {
 	if b.document, err = b.projections[n.index].AppendColumns(b.document[:0], source, n.outputs); err != nil {
 		return nil, err
 	}
@@ -297,7 +298,7 @@ func (b *Builder) readChildren(ctx context.Context, n *node, rows []*row) error 
 func (b *Builder) readRows(ctx context.Context, n *node, f foundRows) (all []*row, _ error) {
 	for _, q := range n.queries(slices.Collect(maps.Keys(f.wanted))) {
 		isWanted := n.matcher(q.Values)
-		err := b.reader.Read(ctx, q, func(source *rules.Row) error {
+		err := b.reader.Read(ctx, q, func(source *sourcedb.Row) error {
 			value := b.texts.tupleOf(n, n.columns, source)
 			if b.embeddedBytes > maxEmbeddedBytes || !isWanted(value) {
 				return nil

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -35,9 +36,11 @@ func newMemory(tables ...string) *memory {
 		for i, word := range words[1:] {
 			name, parent, isForeign := strings.Cut(word, ">")
 			column := tablestream.Column{ID: name, Name: name, Schema: tablestream.Schema{Schema: connectapi.StringSchema}}
-			t.Columns, t.Indexes = append(t.Columns, rules.Column{Column: column}), append(t.Indexes, Index{[]string{name}, i == 0})
+			t.Columns, t.Indexes = append(t.Columns, rules.Column{Column: column}), append(t.Indexes, sourcedb.Index{Columns: []string{name}, IsUnique: i == 0})
 			if isForeign {
-				t.ForeignKeys = append(t.ForeignKeys, ForeignKey{[]string{name}, tablestream.Name{Namespace: "shop", Table: parent}, []string{"id"}})
+				t.ForeignKeys = append(t.ForeignKeys, sourcedb.ForeignKey{
+					Columns: []string{name}, Parent: sourcedb.TableID{Namespace: "shop", Name: parent}, ParentColumns: []string{"id"},
+				})
 			}
 		}
 		m.tables = append(m.tables, t)
@@ -45,8 +48,8 @@ func newMemory(tables ...string) *memory {
 	return m
 }
 
-func rowOf(values ...string) *rules.Row {
-	row := &rules.Row{}
+func rowOf(values ...string) *sourcedb.Row {
+	row := &sourcedb.Row{}
 	for _, value := range values {
 		row.Data = connectapi.AppendString(row.Data, value)
 		row.Ends = append(row.Ends, len(row.Data))
@@ -68,7 +71,7 @@ func (m *memory) matches(q Query) (rows [][]string) {
 	return rows
 }
 
-func (m *memory) Read(_ context.Context, q Query, each func(*rules.Row) error) error {
+func (m *memory) Read(_ context.Context, q Query, each func(*sourcedb.Row) error) error {
 	for _, row := range m.matches(q) {
 		if err := each(rowOf(row...)); err != nil {
 			return err
@@ -179,7 +182,7 @@ func TestAFanOutLetsOtherChangesPassAndResumesFromItsStoredForm(t *testing.T) {
 		total++
 		return nil
 	}
-	change := func(table int, before, after *rules.Row) {
+	change := func(table int, before, after *sourcedb.Row) {
 		must(t, q.Note(Change{Table: m.tables[table].Name, Before: before, After: after, CommittedMillis: committed}))
 		must(t, q.Follow(t.Context(), b, emit))
 	}

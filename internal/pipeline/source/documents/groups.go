@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
 // linkPageRows is how many rows of a through table are followed at once, once a query has found more than that.
@@ -127,7 +127,7 @@ func (s *groupScan) talliesOf(value tablescan.Tuple) []*tally {
 func (s *groupScan) eachRow(ctx context.Context, q Query, each func(*row, []*tally) error) error {
 	b, n := s.b, s.top
 	isWanted := n.matcher(q.Values)
-	return b.reader.Read(ctx, q, func(source *rules.Row) error {
+	return b.reader.Read(ctx, q, func(source *sourcedb.Row) error {
 		value := b.texts.tupleOf(n, n.columns, source)
 		if !isWanted(value) {
 			return nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/originals"
@@ -16,7 +17,7 @@ import (
 // original belongs to a whole column, so that of an embedded field is all of the field as JSON, with the source's texts.
 
 // lostOriginals returns the originals of the values that some outputs of a row do not hold, by the indexes of those outputs.
-func lostOriginals(p *rules.Projection, source *rules.Row, outputs []int) (lost tablestream.Originals) {
+func lostOriginals(p *rules.Projection, source *sourcedb.Row, outputs []int) (lost tablestream.Originals) {
 	if len(source.Originals) == 0 {
 		return nil
 	}

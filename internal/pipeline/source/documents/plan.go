@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
@@ -152,9 +153,10 @@ func (p *Plan) RootFields(columns []string) (fields []string) {
 
 // Follows reports whether the documents show all that a foreign key does to the rows of a table, once the change of the key's
 // parent is followed. That is so if they reach those rows only through that parent.
-func (p *Plan) Follows(child tablestream.Name, key ForeignKey) bool {
+func (p *Plan) Follows(key sourcedb.ForeignKey) bool {
+	child, parent := key.Table.TableName(), key.Parent.TableName()
 	return !slices.ContainsFunc(p.nodes, func(n *node) bool {
-		isBelowParent := n.parent != nil && n.parent.table.Name == key.Parent &&
+		isBelowParent := n.parent != nil && n.parent.table.Name == parent &&
 			haveSameElements(n.columns, n.table.findAll(key.Columns)) &&
 			haveSameElements(n.parentColumns, n.parent.table.findAll(key.ParentColumns))
 		return n.table.Name == child && !isBelowParent

@@ -4,15 +4,15 @@ import (
 	"context"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
 // Reader reads the tables of a source as they are now.
 type Reader interface {
 	// Read calls each with the rows of a query. It may pass other rows too.
-	Read(ctx context.Context, q Query, each func(*rules.Row) error) error
+	Read(ctx context.Context, q Query, each func(*sourcedb.Row) error) error
 
 	// NextBound returns the key that is so many rows after q.After, or nil if there are fewer, or if the table has no key.
 	NextBound(ctx context.Context, q Query, rows int) ([]string, error)
@@ -55,7 +55,7 @@ type texts struct {
 }
 
 // of returns the text of a column, or nil for null. It is valid until the next call.
-func (t *texts) of(n *node, column int, source *rules.Row) []byte {
+func (t *texts) of(n *node, column int, source *sourcedb.Row) []byte {
 	in := connectapi.NewReader(source.Value(column))
 	v := in.Value(n.types[column].Schema)
 	if v.IsNull() {
@@ -69,7 +69,7 @@ func (t *texts) of(n *node, column int, source *rules.Row) []byte {
 }
 
 // tupleOf returns the values of some columns, or "" if one is null.
-func (t *texts) tupleOf(n *node, columns []int, source *rules.Row) tablescan.Tuple {
+func (t *texts) tupleOf(n *node, columns []int, source *sourcedb.Row) tablescan.Tuple {
 	t.tuple = t.tuple[:0]
 	for _, column := range columns {
 		text := t.of(n, column, source)

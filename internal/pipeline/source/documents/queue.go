@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
 const (
@@ -147,7 +147,7 @@ func (q *Queue) HasPassed(mark int64) bool {
 // Change is a change of a row.
 type Change struct {
 	Table         tablestream.Name
-	Before, After *rules.Row // either may be nil
+	Before, After *sourcedb.Row // either may be nil
 
 	// LacksBefore is set if the log has only the replica identity of the old row. Before is then nil if the identity is unchanged.
 	LacksBefore bool
@@ -165,7 +165,7 @@ func (q *Queue) Note(c Change) error {
 			return ErrLacksValues
 		}
 
-		for _, source := range [...]*rules.Row{c.Before, c.After} {
+		for _, source := range [...]*sourcedb.Row{c.Before, c.After} {
 			if source == nil {
 				continue
 			}
@@ -313,7 +313,7 @@ func (b *Builder) readParents(ctx context.Context, n *node, q Query) ([]tablesca
 	}
 
 	found, size, isWanted := map[tablescan.Tuple]bool{}, 0, n.matcher(q.Values)
-	err := b.reader.Read(ctx, q, func(source *rules.Row) error {
+	err := b.reader.Read(ctx, q, func(source *sourcedb.Row) error {
 		value := b.texts.tupleOf(n.parent, n.parent.columns, source)
 		if value != "" && !found[value] && isWanted(b.texts.tupleOf(n.parent, n.parentColumns, source)) {
 			found[value], size = true, size+len(value)+valueOverhead

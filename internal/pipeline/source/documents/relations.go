@@ -5,32 +5,19 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 )
 
 // Facts are what the catalog says of a table besides its columns.
 type Facts struct {
 	Err error // why they are not known
 
-	ForeignKeys    []ForeignKey
-	Indexes        []Index
+	ForeignKeys    []sourcedb.ForeignKey
+	Indexes        []sourcedb.Index
 	IgnoresCase    []string // columns whose collations do
 	IgnoresPadding []string // columns in which trailing spaces do not count
 	Identity       []string // the columns that the log has of an old row; nil: all
-}
-
-// ForeignKey is a foreign key of a table.
-type ForeignKey struct {
-	Columns       []string
-	Parent        tablestream.Name
-	ParentColumns []string
-}
-
-// Index is an index of a table.
-type Index struct {
-	Columns  []string
-	IsUnique bool
 }
 
 // relation is a way to join a table with the one that encloses it.
@@ -89,7 +76,7 @@ func (p *planner) noteJoin(n *node) {
 }
 
 func (p *planner) checkIndex(c Columns) {
-	canFind := func(index Index) bool { return slices.Contains(c.Indexes, c.Table.Find(index.Columns[0])) }
+	canFind := func(index sourcedb.Index) bool { return slices.Contains(c.Indexes, c.Table.Find(index.Columns[0])) }
 	isListed := func(other Columns) bool { return other.Table == c.Table && haveSameElements(other.Indexes, c.Indexes) }
 	if !slices.ContainsFunc(c.Table.Indexes, canFind) && !slices.ContainsFunc(p.Unindexed, isListed) {
 		p.Unindexed = append(p.Unindexed, c)
@@ -139,12 +126,12 @@ func findRelation(n *node, key string) (relation, error) {
 
 	own, parent := n.table, n.parent.table
 	for _, k := range parent.ForeignKeys {
-		if k.Parent == own.Name {
+		if k.Parent.TableName() == own.Name {
 			add(own.findAll(k.ParentColumns), parent.findAll(k.Columns))
 		}
 	}
 	for _, k := range own.ForeignKeys {
-		if k.Parent == parent.Name {
+		if k.Parent.TableName() == parent.Name {
 			add(own.findAll(k.Columns), parent.findAll(k.ParentColumns))
 		}
 	}
@@ -211,7 +198,7 @@ func checkTypes(n *node) error {
 
 // areUnique reports whether no two rows have the same values in some columns.
 func (t *Table) areUnique(columns []int) bool {
-	return slices.ContainsFunc(t.Indexes, func(index Index) bool { return index.IsUnique && areAmong(t.findAll(index.Columns), columns) })
+	return slices.ContainsFunc(t.Indexes, func(index sourcedb.Index) bool { return index.IsUnique && areAmong(t.findAll(index.Columns), columns) })
 }
 
 // hasAny reports whether one of some columns has one of some names.

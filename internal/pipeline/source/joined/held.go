@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
@@ -33,12 +34,12 @@ func (s *Set) hold(d *Document, c documents.Change) {
 		s.reviewHeld(d)
 	}
 
-	clone := func(r *rules.Row) *rules.Row {
+	clone := func(r *sourcedb.Row) *sourcedb.Row {
 		if r == nil {
 			return nil
 		}
 		h.bytes += len(r.Data) + 8*len(r.Ends) + len(r.Originals)
-		return &rules.Row{
+		return &sourcedb.Row{
 			Data:        slices.Clone(r.Data),
 			Ends:        slices.Clone(r.Ends),
 			Unavailable: slices.Clone(r.Unavailable),

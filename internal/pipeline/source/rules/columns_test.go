@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 )
@@ -33,8 +34,8 @@ func newOrders() *Table {
 	return &Table{Name: tablestream.Name{Table: "t"}, Key: []string{"id"}, Columns: textColumns("id", "a", "b", "doc")}
 }
 
-func rowOf(texts ...string) *Row {
-	row := &Row{}
+func rowOf(texts ...string) *sourcedb.Row {
+	row := &sourcedb.Row{}
 	for _, text := range texts {
 		row.Data = connectapi.AppendString(connectapi.AppendNotNull(row.Data), text)
 		row.Ends = append(row.Ends, len(row.Data))
@@ -55,7 +56,7 @@ func applyRule(t *testing.T, keys string, source *Table) *Result {
 }
 
 // describeRow returns what the targets get of a row, or why they get nothing.
-func describeRow(t *testing.T, result *Result, row *Row) string {
+func describeRow(t *testing.T, result *Result, row *sourcedb.Row) string {
 	t.Helper()
 	if result.Problem != nil {
 		return result.Problem.Error()
@@ -130,7 +131,7 @@ func TestExtractGivesNullForAMissingFieldAndLeavesUnchangedValuesOut(t *testing.
 		}
 	}
 
-	lacking := p.AppendUnavailable(nil, &Row{Unavailable: []int{3}})
+	lacking := p.AppendUnavailable(nil, &sourcedb.Row{Unavailable: []int{3}})
 	got := fmt.Sprint(p.RuleInputs(), lacking, p.Prefilter(source, tablestream.MySQL))
 	if want := "[0 3] [1]"; got != want {
 		t.Errorf("the inputs, the unavailable columns and the prefilter are %s, want %s", got, want)

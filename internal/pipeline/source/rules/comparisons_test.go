@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
@@ -37,13 +38,13 @@ func applyToColumn(t *testing.T, r streamspec.Rule, schema *connectapi.Schema) (
 	return set.Apply(source.Name, []*Table{source}), source
 }
 
-func rowWithValue(t *testing.T, schema *connectapi.Schema, value any) *Row {
+func rowWithValue(t *testing.T, schema *connectapi.Schema, value any) *sourcedb.Row {
 	t.Helper()
 	data, err := connectapi.AppendField(nil, schema, value)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Row{Data: data, Ends: []int{len(data)}}
+	return &sourcedb.Row{Data: data, Ends: []int{len(data)}}
 }
 
 func TestMySQLBooleansCompareWithBooleansAndNumbers(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"cel.dev/cel-go/common/types/ref"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/limits/cellimits"
 )
@@ -143,7 +144,7 @@ type input struct {
 	extracted *extractor // if it is set, column is the one with the JSON, or -1
 }
 
-func (in input) fieldIn(row *Row) ([]byte, error) {
+func (in input) fieldIn(row *sourcedb.Row) ([]byte, error) {
 	if in.extracted != nil {
 		return in.extracted.fieldIn(row)
 	}
@@ -189,10 +190,10 @@ func (v *evaluator) ResolveName(name string) (any, bool) {
 func (v *evaluator) Parent() cel.Activation { return nil }
 
 // evaluate returns the result for a row. After a failure that is null.
-func (v *evaluator) evaluate(row *Row) (ref.Val, error) { return v.evaluateWith(row, nil) }
+func (v *evaluator) evaluate(row *sourcedb.Row) (ref.Val, error) { return v.evaluateWith(row, nil) }
 
 // evaluateWith is like evaluate, but takes the values of some columns from a map.
-func (v *evaluator) evaluateWith(row *Row, given map[string]ref.Val) (ref.Val, error) {
+func (v *evaluator) evaluateWith(row *sourcedb.Row, given map[string]ref.Val) (ref.Val, error) {
 	defer clear(v.values)
 	for _, in := range v.inputs {
 		if value, isGiven := given[in.name]; isGiven {
@@ -322,7 +323,7 @@ func (v *evaluator) resultSchema() *connectapi.Schema {
 
 // appendResult appends the result for a row as an optional field of the type that resultSchema has chosen. After an error
 // it has appended null.
-func (v *evaluator) appendResult(dst []byte, schema *connectapi.Schema, row *Row) ([]byte, error) {
+func (v *evaluator) appendResult(dst []byte, schema *connectapi.Schema, row *sourcedb.Row) ([]byte, error) {
 	result, err := v.evaluate(row)
 	if err != nil || result == types.NullValue {
 		return connectapi.AppendNull(dst), err

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/jsonfields"
@@ -99,7 +100,7 @@ func (e *extractor) forUser() *extractor {
 }
 
 // fieldIn returns the encoded field for a row. It is valid until the next call.
-func (e *extractor) fieldIn(row *Row) ([]byte, error) {
+func (e *extractor) fieldIn(row *sourcedb.Row) ([]byte, error) {
 	value, fits := e.valueIn(row)
 	if !fits {
 		return null, e.misfit
@@ -113,7 +114,7 @@ func (e *extractor) fieldIn(row *Row) ([]byte, error) {
 	return e.field, nil
 }
 
-func (e *extractor) valueIn(row *Row) (_ []byte, fits bool) {
+func (e *extractor) valueIn(row *sourcedb.Row) (_ []byte, fits bool) {
 	document, fits := e.documentIn(row)
 	if document == nil {
 		return nil, fits
@@ -122,7 +123,7 @@ func (e *extractor) valueIn(row *Row) (_ []byte, fits bool) {
 }
 
 // documentIn returns the JSON of a row, or nil. It reports false if the row has a text there that is no JSON.
-func (e *extractor) documentIn(row *Row) (_ []byte, fits bool) {
+func (e *extractor) documentIn(row *sourcedb.Row) (_ []byte, fits bool) {
 	if e.source < 0 || slices.Contains(row.Unavailable, e.source) {
 		return nil, true
 	}
@@ -273,7 +274,7 @@ func (s *Set) NewPathCheck(t *Table) *PathCheck {
 func (c *PathCheck) IsDone() bool { return len(c.missing) == 0 }
 
 // Add looks at a row of the source.
-func (c *PathCheck) Add(row *Row) {
+func (c *PathCheck) Add(row *sourcedb.Row) {
 	c.missing = slices.DeleteFunc(c.missing, func(e *extractor) bool {
 		document, _ := e.documentIn(row)
 		if document == nil {

@@ -15,6 +15,7 @@ import (
 	"cel.dev/cel-go/common/types/traits"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/limits/cellimits"
@@ -106,7 +107,7 @@ func (p *Projection) unlessAllowed(err error) error {
 }
 
 // withRow adds the key of a row and the remedy to a failure. It returns other errors as they are.
-func (p *Projection) withRow(err error, row *Row) error {
+func (p *Projection) withRow(err error, row *sourcedb.Row) error {
 	if !IsFailure(err) {
 		return err
 	}
@@ -122,7 +123,7 @@ func IsFailure(err error) bool {
 }
 
 // NameRow returns how a message names a row: by its key as the targets have it, so that no hidden value is shown.
-func (p *Projection) NameRow(row *Row) string {
+func (p *Projection) NameRow(row *sourcedb.Row) string {
 	var key []string
 	for _, i := range p.key {
 		o := &p.outputs[i]

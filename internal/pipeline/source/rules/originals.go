@@ -10,6 +10,7 @@ import (
 	"cel.dev/cel-go/common/types/ref"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
@@ -17,7 +18,7 @@ import (
 
 // AppendOriginals appends the originals of the replicated row. The original of a hidden column never leaves this
 // package. For a hashed column, the result has its hash.
-func (p *Projection) AppendOriginals(dst tablestream.Originals, row *Row) tablestream.Originals {
+func (p *Projection) AppendOriginals(dst tablestream.Originals, row *sourcedb.Row) tablestream.Originals {
 	for original := range row.Originals.All() {
 		i := slices.IndexFunc(p.outputs, func(o output) bool { return o.readsColumn() && o.source == original.Column })
 		if i < 0 {
@@ -46,7 +47,7 @@ func (p *Projection) AppendOriginals(dst tablestream.Originals, row *Row) tables
 
 // evaluateWithOriginals is for a filter that has given null, perhaps only because a null stands in for a value. An impossible date is
 // then compared as MySQL orders it. Any other such value is a failure, since the source might select its row.
-func (v *evaluator) evaluateWithOriginals(row *Row) (ref.Val, error) {
+func (v *evaluator) evaluateWithOriginals(row *sourcedb.Row) (ref.Val, error) {
 	dates := map[string]ref.Val{}
 	for _, in := range v.inputs {
 		o, exists := row.Originals.Of(in.column)
@@ -68,7 +69,7 @@ func (v *evaluator) evaluateWithOriginals(row *Row) (ref.Val, error) {
 }
 
 // AppendKeyOriginals is like AppendOriginals for the columns of the key.
-func (p *Projection) AppendKeyOriginals(dst tablestream.Originals, row *Row) tablestream.Originals {
+func (p *Projection) AppendKeyOriginals(dst tablestream.Originals, row *sourcedb.Row) tablestream.Originals {
 	for original := range p.AppendOriginals(nil, row).All() {
 		if slices.Contains(p.key, original.Column) {
 			dst = dst.Append(original)
@@ -79,7 +80,7 @@ func (p *Projection) AppendKeyOriginals(dst tablestream.Originals, row *Row) tab
 
 // AppendKeyIdentity appends the originals that tell a row's key from others with the same fields. They may be those of hidden
 // columns, so they are only for comparisons.
-func (p *Projection) AppendKeyIdentity(dst tablestream.Originals, row *Row) tablestream.Originals {
+func (p *Projection) AppendKeyIdentity(dst tablestream.Originals, row *sourcedb.Row) tablestream.Originals {
 	for _, i := range p.key {
 		if original, exists := p.keyOriginal(&p.outputs[i], row); exists {
 			dst = dst.Append(original)
@@ -90,7 +91,7 @@ func (p *Projection) AppendKeyIdentity(dst tablestream.Originals, row *Row) tabl
 
 // StandInOfKey returns the name of a column of the key whose field only stands in for null, or "". Without its
 // original, such a key looks like that of another row.
-func (p *Projection) StandInOfKey(row *Row) string {
+func (p *Projection) StandInOfKey(row *sourcedb.Row) string {
 	for _, i := range p.key {
 		o := &p.outputs[i]
 		if original, _ := p.keyOriginal(o, row); original.Loss != "" && o.from.Schema.Optional() {
@@ -103,7 +104,7 @@ func (p *Projection) StandInOfKey(row *Row) string {
 }
 
 // keyOriginal returns the original of an output, and reports whether it has one and is in the key.
-func (p *Projection) keyOriginal(o *output, row *Row) (_ tablestream.Original, exists bool) {
+func (p *Projection) keyOriginal(o *output, row *sourcedb.Row) (_ tablestream.Original, exists bool) {
 	if len(row.Originals) == 0 || !p.sendsOriginals || !o.readsColumn() {
 		return tablestream.Original{}, false
 	}

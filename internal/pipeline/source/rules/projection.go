@@ -10,26 +10,11 @@ import (
 	"cel.dev/cel-go/common/types"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
-
-// Row is a row of a source table. It has the fields of cdc.Row, which converts to it without a copy.
-type Row struct {
-	Data        []byte
-	Ends        []int
-	Unavailable []int
-	Originals   tablestream.Originals
-}
-
-// Value returns the encoded value of a column.
-func (r *Row) Value(column int) []byte {
-	if column == 0 {
-		return r.Data[:r.Ends[0]]
-	}
-	return r.Data[r.Ends[column-1]:r.Ends[column]]
-}
 
 // Projection turns the rows of a source table into those of a replicated table. It is not safe for concurrent use.
 type Projection struct {
@@ -177,7 +162,7 @@ func (p *Projection) HasFilter() bool {
 }
 
 // Matches reports whether a row passes the filter.
-func (p *Projection) Matches(row *Row) (bool, error) {
+func (p *Projection) Matches(row *sourcedb.Row) (bool, error) {
 	matches, err := p.MatchesInputs(row)
 	if err != nil {
 		return false, p.withRow(err, row)
@@ -186,7 +171,7 @@ func (p *Projection) Matches(row *Row) (bool, error) {
 }
 
 // MatchesInputs is like Matches for a row that has only its [Projection.RuleInputs]. Its error does not name the row.
-func (p *Projection) MatchesInputs(row *Row) (bool, error) {
+func (p *Projection) MatchesInputs(row *sourcedb.Row) (bool, error) {
 	if p.where == nil {
 		return true, nil
 	}
@@ -203,7 +188,7 @@ func (p *Projection) MatchesInputs(row *Row) (bool, error) {
 
 // MayHaveMatched is like Matches for the old row of a change. If the filter fails on that, a target may have its key, so a change
 // that corrects the row is no failure.
-func (p *Projection) MayHaveMatched(old *Row) (bool, error) {
+func (p *Projection) MayHaveMatched(old *sourcedb.Row) (bool, error) {
 	matches, err := p.Matches(old)
 	if err != nil && p.HasKey() {
 		return true, nil
@@ -215,7 +200,7 @@ func (p *Projection) MayHaveMatched(old *Row) (bool, error) {
 func (p *Projection) MayRepeatKeys() bool { return p.HasKey() && !p.isKeyEnforced }
 
 // HaveEqualKeys reports whether two rows have the same key.
-func (p *Projection) HaveEqualKeys(a, b *Row) bool {
+func (p *Projection) HaveEqualKeys(a, b *sourcedb.Row) bool {
 	for _, i := range p.key {
 		if o := &p.outputs[i]; o.readsColumn() && !bytes.Equal(a.Value(o.source), b.Value(o.source)) {
 			return false
@@ -225,14 +210,14 @@ func (p *Projection) HaveEqualKeys(a, b *Row) bool {
 }
 
 // LacksKey reports whether a value of a row's key is unavailable.
-func (p *Projection) LacksKey(row *Row) bool {
+func (p *Projection) LacksKey(row *sourcedb.Row) bool {
 	return len(row.Unavailable) > 0 && slices.ContainsFunc(p.key, func(i int) bool {
 		return p.outputs[i].readsColumn() && slices.Contains(row.Unavailable, p.outputs[i].source)
 	})
 }
 
 // AppendUnavailable appends the indexes of the replicated columns whose values a row lacks.
-func (p *Projection) AppendUnavailable(dst []int, row *Row) []int {
+func (p *Projection) AppendUnavailable(dst []int, row *sourcedb.Row) []int {
 	if len(row.Unavailable) == 0 {
 		return dst
 	}
@@ -247,7 +232,7 @@ func (p *Projection) AppendUnavailable(dst []int, row *Row) []int {
 
 // AppendUnchanged appends the indexes of the replicated columns that have the same large value in two whole rows.
 // It appends none if the key may have duplicates. A target may then hold the duplicate, and would keep its large values.
-func (p *Projection) AppendUnchanged(dst []int, before, after *Row) []int {
+func (p *Projection) AppendUnchanged(dst []int, before, after *sourcedb.Row) []int {
 	if !p.isKeyEnforced {
 		return dst
 	}
@@ -270,7 +255,7 @@ func (p *Projection) AppendUnchanged(dst []int, before, after *Row) []int {
 }
 
 // AppendRow appends the replicated row as an encoded struct.
-func (p *Projection) AppendRow(dst []byte, row *Row) (_ []byte, err error) {
+func (p *Projection) AppendRow(dst []byte, row *sourcedb.Row) (_ []byte, err error) {
 	if p.runs == nil {
 		p.runs = p.findRuns()
 	}
@@ -313,12 +298,12 @@ func (p *Projection) findRuns() []int {
 }
 
 // AppendKey appends the key of the replicated row as an encoded struct.
-func (p *Projection) AppendKey(dst []byte, row *Row) ([]byte, error) {
+func (p *Projection) AppendKey(dst []byte, row *sourcedb.Row) ([]byte, error) {
 	return p.AppendColumns(dst, row, p.key)
 }
 
 // AppendColumns appends some columns of the replicated row as an encoded struct.
-func (p *Projection) AppendColumns(dst []byte, row *Row, columns []int) ([]byte, error) {
+func (p *Projection) AppendColumns(dst []byte, row *sourcedb.Row, columns []int) ([]byte, error) {
 	dst, err := p.AppendFromInputs(dst, row, columns)
 	if err != nil {
 		return dst, p.withRow(err, row)
@@ -327,14 +312,14 @@ func (p *Projection) AppendColumns(dst []byte, row *Row, columns []int) ([]byte,
 }
 
 // AppendFromInputs is like AppendColumns for a row that has only its [Projection.RuleInputs]. Its error does not name the row.
-func (p *Projection) AppendFromInputs(dst []byte, row *Row, columns []int) (_ []byte, err error) {
+func (p *Projection) AppendFromInputs(dst []byte, row *sourcedb.Row, columns []int) (_ []byte, err error) {
 	for i := 0; i < len(columns) && err == nil; i++ {
 		dst, err = p.appendField(dst, &p.outputs[columns[i]], row)
 	}
 	return dst, err
 }
 
-func (p *Projection) appendField(dst []byte, o *output, row *Row) (_ []byte, err error) {
+func (p *Projection) appendField(dst []byte, o *output, row *sourcedb.Row) (_ []byte, err error) {
 	switch {
 	case o.constant != nil:
 		return append(dst, o.constant...), nil

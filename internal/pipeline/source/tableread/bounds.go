@@ -3,12 +3,14 @@ package tableread
 import (
 	"math"
 	"strconv"
+
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // BoundFinder finds the ends of a table's chunks. A database counts the rows of a chunk for that, which adds half to the work of
 // reading them. So where integer keys have been dense, it is only asked for the first key at a certain distance.
 type BoundFinder struct {
-	Scan          Scan
+	Scan          sourcedb.Scan
 	ChunkRows     int
 	HasIntegerKey bool // each bound is one unique integer, in decimal digits
 
@@ -23,10 +25,10 @@ func (f *BoundFinder) Next(after []string) ([]string, error) {
 
 	if to := from + rows - 1; isInteger && f.shortcuts > 0 && hasSameWidth(from, to) {
 		f.shortcuts--
-		return f.Scan.NextBound([]string{strconv.FormatInt(to, 10)}, 1)
+		return f.Scan.NextBound(sourcedb.Chunk{After: sourcedb.Bound{strconv.FormatInt(to, 10)}}, 1)
 	}
 
-	last, err := f.Scan.NextBound(after, int(rows))
+	last, err := f.Scan.NextBound(sourcedb.Chunk{After: after}, int(rows))
 	if to, ok := f.integerOf(last); isInteger && ok && uint64(to-from) <= uint64(maxKeysPerRow*rows) {
 		f.shortcuts = shortcutsPerCount
 	}

@@ -6,13 +6,15 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 //tier:race Its goroutines share state.
 
 // keyScan has sorted keys, and counts those that NextBound passes.
 type keyScan struct {
-	Scan
+	sourcedb.Scan
 	keys    []int64
 	highest int64 // of their type
 	passed  int
@@ -33,8 +35,8 @@ func (s *keyScan) countUpTo(b []string) (int, error) {
 	return i, err
 }
 
-func (s *keyScan) NextBound(after []string, rows int) ([]string, error) {
-	first, err := s.countUpTo(after)
+func (s *keyScan) NextBound(within sourcedb.Chunk, rows int) (sourcedb.Bound, error) {
+	first, err := s.countUpTo(within.After)
 	if s.passed += rows; err != nil || first+rows > len(s.keys) {
 		return nil, err
 	}

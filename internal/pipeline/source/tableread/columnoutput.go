@@ -4,19 +4,18 @@ import (
 	"context"
 
 	"github.com/penstockio/penstock/connect-api/columns"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/load/columnmessage"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
-// ColumnOutput collects the rows of a [ColumnScan].
+// columnOutput collects the rows of a [sourcedb.ColumnScan].
 //
 // Most columns are decoded straight into the batch. Those that a rule reads go into vectors of one row instead. They make an encoded
 // row that lacks all other columns, to which the table's projection is applied as to any change.
-type ColumnOutput struct {
-	// Vectors has a vector for each value of a row. It has nil for a column that neither a target nor a rule needs.
-	Vectors []*columns.Vector
+type columnOutput struct {
+	sourcedb.ColumnOutput // what the scan sees
 
 	member *Member
 	batch  columns.Batch
@@ -26,16 +25,17 @@ type ColumnOutput struct {
 	inputs   columns.Batch
 	inputsOf []int // the source's column for each vector of inputs
 	derived  []int // the replicated columns that the projection makes
-	row      rules.Row
+	row      sourcedb.Row
 	scratch  []byte
 
 	read *rangeRead
 	ctx  context.Context
 }
 
-func newColumnOutput(m *Member, polling *Polling) *ColumnOutput {
+func newColumnOutput(m *Member, polling *Polling) *columnOutput {
 	p := m.Projection
-	o := &ColumnOutput{Vectors: make([]*columns.Vector, len(m.Columns)), member: m, inputsOf: p.RuleInputs()}
+	o := &columnOutput{member: m, inputsOf: p.RuleInputs()}
+	o.ColumnOutput = sourcedb.ColumnOutput{Vectors: make([]*columns.Vector, len(m.Columns)), EndRow: o.endRow, Flush: o.flush}
 	typeOf := func(source int) *table.Type { return table.TypeOf(m.Columns[source].Schema.Schema) }
 
 	o.inputs.Vectors, o.row.Ends = make([]columns.Vector, len(o.inputsOf)), make([]int, len(m.Columns))
@@ -59,9 +59,8 @@ func newColumnOutput(m *Member, polling *Polling) *ColumnOutput {
 	return o
 }
 
-// EndRow ends a row, and reports whether the output has accepted it. isComplete must be true only if each vector has
-// accepted its value. EndRow blocks while the targets are behind.
-func (o *ColumnOutput) EndRow(isComplete bool) (isTaken bool, err error) {
+// endRow is the EndRow of the scan's output.
+func (o *columnOutput) endRow(isComplete bool) (isTaken bool, err error) {
 	isWanted := true
 	if p := o.member.Projection; len(o.derived) > 0 || p.HasFilter() {
 		if isComplete = isComplete && o.encodeInputs(); isComplete {
@@ -87,13 +86,13 @@ func (o *ColumnOutput) EndRow(isComplete bool) (isTaken bool, err error) {
 
 	o.batch.EndRow()
 	if o.size = size; size >= load.PieceBytes {
-		err = o.Flush()
+		err = o.flush()
 	}
 	return true, err
 }
 
 // encodeInputs makes the row for the projection.
-func (o *ColumnOutput) encodeInputs() (isEncoded bool) {
+func (o *columnOutput) encodeInputs() (isEncoded bool) {
 	data := o.row.Data[:0]
 	for i, source := range o.inputsOf {
 		if source > 0 {
@@ -112,7 +111,7 @@ func (o *ColumnOutput) encodeInputs() (isEncoded bool) {
 }
 
 // derive appends the values that the projection makes, and reports whether their vectors have taken all.
-func (o *ColumnOutput) derive() bool {
+func (o *columnOutput) derive() bool {
 	for i, column := range o.derived {
 		var err error
 		o.scratch, err = o.member.Projection.AppendFromInputs(o.scratch[:0], &o.row, o.derived[i:i+1])
@@ -123,8 +122,8 @@ func (o *ColumnOutput) derive() bool {
 	return true
 }
 
-// Flush sends the rows that the output has accepted. A scan whose order matters calls it before it emits an encoded row.
-func (o *ColumnOutput) Flush() error {
+// flush sends the rows that the output has accepted.
+func (o *columnOutput) flush() error {
 	defer o.reset()
 	if o.batch.Rows == 0 {
 		return o.read.out.AddColumns(o.rows, func(dst []byte) []byte { return dst }) // this only counts the rows
@@ -135,7 +134,7 @@ func (o *ColumnOutput) Flush() error {
 	return o.read.out.AddColumns(o.rows, func(dst []byte) []byte { return columnmessage.Append(dst, &o.batch) })
 }
 
-func (o *ColumnOutput) reset() {
+func (o *columnOutput) reset() {
 	o.batch.Reset()
 	o.inputs.Reset()
 	o.size, o.rows = o.batch.Size(), 0

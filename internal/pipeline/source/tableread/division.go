@@ -5,44 +5,9 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 )
-
-// ChunkKind says what the bounds of a chunk are, and in which order its rows have to come.
-type ChunkKind uint8
-
-// Only a [HeapScan] gets other kinds than the first.
-const (
-	KeyRange          ChunkKind = iota
-	UnorderedKeyRange           // its rows should be read in the order of their pages
-	PageRange                   // each bound is the number of a page. After belongs to the chunk, and Last does not
-	SortedKeyRange              // its rows should be read in the order of their pages, and then sorted
-)
-
-// HeapScan is the scan of a table whose rows lie on pages in any order. Its methods are called outside a transaction.
-type HeapScan interface {
-	// Measure is called for each range, so it should remember its result.
-	Measure() (Heap, error)
-
-	// SampleKeys returns a sample of the keys after a bound, which may be nil. It returns no keys if ranges in the order of the
-	// key are cheap for the server. It is called for each range too.
-	SampleKeys(after []string) (KeySample, error)
-}
-
-// Heap describes how a table is stored. It is zero if that is not known.
-type Heap struct {
-	Rows, Bytes int64 // that have to be read, roughly
-	Pages       int64 // of the table or its largest partition; 0 unless it should be read in ranges of pages
-	IsFrozen    bool  // all transactions of all readers have the same snapshot, so that no row moves
-
-	HasLargePages bool // each is a whole range, which is too coarse for a limit on the rate
-}
-
-// KeySample is a sample of the keys in a part of a table.
-type KeySample struct {
-	Keys        [][]string // in ascending order
-	Rows, Bytes int64      // of the whole part, roughly
-}
 
 // pageOrder is the [load.Range.Order] of ranges of pages.
 const pageOrder = "pages"
@@ -53,10 +18,11 @@ const usualRangeBytes = 8 << 20
 var errDivisible = errors.New("several readers should read the table")
 
 // findEnd returns the end of the range, which it has to find unless another copier has had the range before.
-func (r *rangeRead) findEnd(scans []RangeScan) (start load.Start, err error) {
+func (r *rangeRead) findEnd(scans []sourcedb.RangeScan) (start load.Start, err error) {
 	request, within, scan := r.request, r.request.Range, scans[0]
-	if within.Order != "" && within.Order != scan.Order && (within.Order != pageOrder || scan.Heap == nil) {
-		return start, ErrOtherOrder
+	_, isHeap := scan.Scan.(sourcedb.HeapScan)
+	if within.Order != "" && within.Order != scan.Order && (within.Order != pageOrder || !isHeap) {
+		return start, sourcedb.ErrOtherOrder
 	}
 
 	start.Last, start.Order = within.Last, cmp.Or(within.Order, scan.Order)
@@ -88,14 +54,15 @@ func (r *rangeRead) findEnd(scans []RangeScan) (start load.Start, err error) {
 }
 
 // checkUndivided returns errDivisible if a table without a key has more than one usual range of pages.
-func checkUndivided(scans []RangeScan, request *load.ReadRequest) error {
+func checkUndivided(scans []sourcedb.RangeScan, request *load.ReadRequest) error {
 	var bytes int64
 	for _, scan := range scans {
-		if scan.Heap == nil {
+		heapScan, isHeap := scan.Scan.(sourcedb.HeapScan)
+		if !isHeap {
 			return nil
 		}
-		heap, err := scan.Heap.Measure()
-		if err != nil || !heap.hasPagesFor(request) {
+		heap, err := heapScan.Measure()
+		if err != nil || !hasPagesFor(heap, request) {
 			return err
 		}
 		bytes += heap.Bytes
@@ -108,26 +75,27 @@ func checkUndivided(scans []RangeScan, request *load.ReadRequest) error {
 }
 
 // cutHeap finds the end of a range without counting rows in the order of the key. It reports false if that is the better way.
-func (r *rangeRead) cutHeap(scan RangeScan, start *load.Start) (isCut bool, _ error) {
+func (r *rangeRead) cutHeap(scan sourcedb.RangeScan, start *load.Start) (isCut bool, _ error) {
 	request, within := r.request, r.request.Range
 	needsPages := request.Snapshot.Name != "" || within.Order == pageOrder
 	hasOwnKey := scan.Order != "" // only a single range can check the key that a rule names
-	if scan.Heap == nil || !needsPages && (request.Large.Readers == 0 || !hasOwnKey) {
+	heapScan, isHeap := scan.Scan.(sourcedb.HeapScan)
+	if !isHeap || !needsPages && (request.Large.Readers == 0 || !hasOwnKey) {
 		return false, nil
 	}
 
 	mayUsePages := within.After == nil && !request.Offer.PrefersKeyOrder
-	switch heap, err := scan.Heap.Measure(); {
+	switch heap, err := heapScan.Measure(); {
 	case err != nil:
 		return false, err
-	case needsPages, heap.IsFrozen && heap.hasPagesFor(request) && heap.Bytes > usualRangeBytes && mayUsePages:
-		start.Order, start.Last = pageOrder, heap.pageAfter(within.After, start.Rows, usualRangeBytes*int64(max(request.Stretch, 1)))
+	case needsPages, heap.IsFrozen && hasPagesFor(heap, request) && heap.Bytes > usualRangeBytes && mayUsePages:
+		start.Order, start.Last = pageOrder, pageAfter(heap, within.After, start.Rows, usualRangeBytes*int64(max(request.Stretch, 1)))
 		return true, nil
 	case heap.Bytes <= usualRangeBytes:
 		return heap.Bytes > 0 && within.After == nil && request.RowsPerSecond == 0, nil
 	}
 
-	sample, err := scan.Heap.SampleKeys(within.After)
+	sample, err := heapScan.SampleKeys(within.After)
 	if err != nil || len(sample.Keys) == 0 {
 		return false, err
 	}
@@ -142,12 +110,12 @@ func (r *rangeRead) cutHeap(scan RangeScan, start *load.Start) (isCut bool, _ er
 	return true, nil
 }
 
-func (h Heap) hasPagesFor(request *load.ReadRequest) bool {
+func hasPagesFor(h sourcedb.Heap, request *load.ReadRequest) bool {
 	return h.Pages > 0 && (!h.HasLargePages || request.RowsPerSecond == 0)
 }
 
 // pageAfter returns the end of a range of pages that has about so many rows and bytes at most, or nil if that is the rest of the table.
-func (h Heap) pageAfter(after []string, rows int, bytes int64) []string {
+func pageAfter(h sourcedb.Heap, after []string, rows int, bytes int64) []string {
 	var first int64
 	if len(after) > 0 {
 		first, _ = strconv.ParseInt(after[0], 10, 64) // this function has made it

@@ -4,24 +4,11 @@ import (
 	"context"
 	"errors"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
-
-// ColumnScan decodes rows straight into vectors, like cdc.ColumnScan.
-type ColumnScan interface {
-	Layout() *Layout
-	ReadColumns(ctx context.Context, c Chunk, out *ColumnOutput, emit Emit) error
-}
-
-// NativeScan reads rows in its database's own format, like cdc.NativeScan.
-type NativeScan interface {
-	Layout() *Layout
-	CheckNative(f tablestream.NativeFormat, sources []int) error
-	ReadNative(ctx context.Context, c Chunk, f tablestream.NativeFormat, sources []int, emit func(row []byte) error) error
-}
 
 // WhyRows returns why a table has to be loaded as encoded rows into any target, or "".
 func WhyRows(t *rules.Table, p *rules.Projection) string {
@@ -40,14 +27,14 @@ const DocumentsObstacle = "it has joined documents"
 // readInOfferedFormat reads a chunk in the cheapest format that the targets accept. It reports false, and reads
 // nothing, if only encoded rows are possible. emit receives the rows that do not fit the format.
 func (r *rangeRead) readInOfferedFormat(
-	ctx context.Context, m *rangeMember, c Chunk, emit Emit,
+	ctx context.Context, m *rangeMember, c sourcedb.Chunk, emit Emit,
 ) (isRead bool, err error) {
 	offer := r.request.Offer
 	if r.report.Obstacle = WhyRows(&m.Table, m.Projection); r.report.Obstacle != "" {
 		return false, nil
 	}
 
-	if scan := m.scan.Native; scan != nil && offer.Native.Name != "" {
+	if scan, ok := m.scan.Scan.(sourcedb.NativeScan); ok && offer.Native.Name != "" {
 		sources, obstacle := m.Projection.PlainSources()
 		if !m.Projection.HasKey() && !offer.NeedsNoHashes {
 			obstacle = "it has no key"
@@ -59,7 +46,7 @@ func (r *rangeRead) readInOfferedFormat(
 			return true, r.readNative(ctx, m, scan, c, sources)
 		}
 	}
-	if scan := m.scan.Columns; scan != nil && offer.Columns && (m.Projection.HasKey() || offer.Exact) {
+	if scan, ok := m.scan.Scan.(sourcedb.ColumnScan); ok && offer.Columns && (m.Projection.HasKey() || offer.Exact) {
 		return true, r.readColumns(ctx, m, scan, c, emit)
 	}
 
@@ -71,7 +58,7 @@ func (r *rangeRead) readInOfferedFormat(
 
 // whyNotNative returns "" if a table can be read in the native format of the request. Without originals, a change of a row could
 // give it another value than its load.
-func (r *rangeRead) whyNotNative(scan NativeScan, sources []int) string {
+func (r *rangeRead) whyNotNative(scan sourcedb.NativeScan, sources []int) string {
 	f := r.request.Offer.Native
 	switch {
 	case !r.settings.SendsOriginals:
@@ -90,9 +77,9 @@ func (r *rangeRead) whyNotNative(scan NativeScan, sources []int) string {
 // much smaller.
 var errLargeNativeRow = errors.New("a row may be larger than replica.max.row.bytes")
 
-func (r *rangeRead) readNative(ctx context.Context, m *rangeMember, scan NativeScan, c Chunk, sources []int) error {
+func (r *rangeRead) readNative(ctx context.Context, m *rangeMember, scan sourcedb.NativeScan, c sourcedb.Chunk, sources []int) error {
 	r.report.Format = load.InNative
-	if !m.Fits(scan.Layout()) {
+	if !m.Fits(scan.Table()) {
 		return tablescan.ErrChanged
 	}
 	if err := r.out.BeginNative(); err != nil {
@@ -110,9 +97,9 @@ func (r *rangeRead) readNative(ctx context.Context, m *rangeMember, scan NativeS
 	})
 }
 
-func (r *rangeRead) readColumns(ctx context.Context, m *rangeMember, scan ColumnScan, c Chunk, emit Emit) error {
+func (r *rangeRead) readColumns(ctx context.Context, m *rangeMember, scan sourcedb.ColumnScan, c sourcedb.Chunk, emit Emit) error {
 	r.report.Format = load.InColumns
-	if !m.Fits(scan.Layout()) {
+	if !m.Fits(scan.Table()) {
 		return tablescan.ErrChanged
 	}
 	if m.columns == nil {
@@ -122,8 +109,8 @@ func (r *rangeRead) readColumns(ctx context.Context, m *rangeMember, scan Column
 	out := m.columns
 	out.read, out.ctx = r, ctx
 	out.reset()
-	if err := scan.ReadColumns(ctx, c, out, emit); err != nil {
+	if err := scan.ReadColumns(ctx, c, &out.ColumnOutput, emit); err != nil {
 		return err
 	}
-	return out.Flush()
+	return out.flush()
 }

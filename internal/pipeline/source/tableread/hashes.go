@@ -9,9 +9,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/columns"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
@@ -155,7 +155,7 @@ func (r *rangeRead) endHashes() error {
 }
 
 // addRow hashes the replicated row that was made of a source's row.
-func (h *rangeHasher) addRow(source *rules.Row, replicated []byte, originals tablestream.Originals) (err error) {
+func (h *rangeHasher) addRow(source *sourcedb.Row, replicated []byte, originals tablestream.Originals) (err error) {
 	if h == nil {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
@@ -12,45 +13,41 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
-// OpenJoin opens a session, which stops its work when ctx ends.
-type OpenJoin func(ctx context.Context) (JoinSession, error)
-
-// JoinSession reads tables as they are now. cdc.JoinSession has the contract of its methods.
-type JoinSession interface {
-	Tables() ([]tablestream.Name, error)
-	Open(name tablestream.Name, number uint32, note string) (*JoinedTable, error)
-	AwaitCommits() error
-	Close()
+// Survey returns what the plans of documents need to know about a table besides its columns.
+func Survey(t *sourcedb.JoinedTable) joined.Surveyed {
+	return joined.Surveyed{
+		Facts: documents.Facts{
+			ForeignKeys:    t.ForeignKeys,
+			Indexes:        t.Indexes,
+			IgnoresCase:    t.IgnoresCase,
+			IgnoresPadding: t.IgnoresPadding,
+			Identity:       t.Identity,
+		},
+		Quote:             t.Quote,
+		IdentityStatement: t.IdentityStatement,
+		CompleteIdentity:  t.CompleteIdentity,
+	}
 }
 
-// JoinedTable is a table in a [JoinSession].
-type JoinedTable struct {
-	joined.Surveyed
-	Layout *Layout
-	Key    []string
-
-	Columns func() []rules.Column // with their names as their IDs
-	Scan    func(Request) JoinScan
-}
-
-// JoinScan is the scan of a [JoinedTable].
-type JoinScan interface {
-	Scan
-
-	// Count returns the number of rows after a bound, but at most limit. It returns 0 if the source can't count.
-	Count(after []string, limit int) (int, error)
+// joinedColumns returns the columns of a table, with their names as their IDs.
+func joinedColumns(t *sourcedb.JoinedTable) []rules.Column {
+	v := sourcedb.Version{Table: t.Table}
+	for _, c := range t.Table.Described {
+		v.Columns = append(v.Columns, sourcedb.ColumnVersion{ID: c.Name, Name: c.Name})
+	}
+	return ColumnsOf(&v, false)
 }
 
 // JoinReader is the [documents.Reader] over a session, which it opens when that is first needed.
 type JoinReader struct {
-	Open OpenJoin
+	Open sourcedb.OpenJoin
 
-	session JoinSession
-	tables  map[*documents.Table]*JoinedTable
+	session sourcedb.JoinSession
+	tables  map[*documents.Table]*sourcedb.JoinedTable
 }
 
 // Connect returns the session, and opens it if there is none.
-func (j *JoinReader) Connect(ctx context.Context) (_ JoinSession, err error) {
+func (j *JoinReader) Connect(ctx context.Context) (_ sourcedb.JoinSession, err error) {
 	if j.session == nil {
 		if j.session, err = j.Open(ctx); err != nil {
 			j.session = nil
@@ -80,7 +77,7 @@ func (j *JoinReader) AwaitCommits(ctx context.Context) error {
 }
 
 // Table returns a table of the session, provided that it has the columns that a plan was made for.
-func (j *JoinReader) Table(ctx context.Context, t *documents.Table) (*JoinedTable, error) {
+func (j *JoinReader) Table(ctx context.Context, t *documents.Table) (*sourcedb.JoinedTable, error) {
 	if opened := j.tables[t]; opened != nil {
 		return opened, nil
 	}
@@ -90,28 +87,28 @@ func (j *JoinReader) Table(ctx context.Context, t *documents.Table) (*JoinedTabl
 		return nil, err
 	}
 
-	opened, err := session.Open(t.Name, t.Number, t.Note)
+	opened, err := session.Open(sourcedb.Version{ID: sourcedb.IDOf(t.Name), Number: t.Number, Note: t.Note})
 	if err != nil {
 		return nil, err
 	}
-	if !opened.Layout.Matches(t.Columns) {
+	if !HasColumns(opened.Table, t.Columns) {
 		return nil, tablescan.ErrChanged
 	}
 
 	if j.tables == nil {
-		j.tables = map[*documents.Table]*JoinedTable{}
+		j.tables = map[*documents.Table]*sourcedb.JoinedTable{}
 	}
 	j.tables[t] = opened
 	return opened, nil
 }
 
 // withScan calls use with the scan for a query. If the database refuses the query's values, it retries with a full scan.
-func (j *JoinReader) withScan(ctx context.Context, q documents.Query, use func(*JoinedTable, JoinScan) error) error {
+func (j *JoinReader) withScan(ctx context.Context, q documents.Query, use func(*sourcedb.JoinedTable, sourcedb.Scan) error) error {
 	t, err := j.Table(ctx, q.Table)
 	if err == nil {
 		filter, _ := tablescan.NewFilter(q.Definition(), &tablescan.Match{Values: q.Values}) // a key is always known
-		if err = use(t, t.Scan(Request{Filter: filter, Sources: q.Names()})); errors.Is(err, ErrLookupRefused) {
-			err = use(t, t.Scan(Request{}))
+		if err = use(t, t.Scan(sourcedb.TableRead{Filter: filter, Sources: q.Names()})); errors.Is(err, sourcedb.ErrLookupRefused) {
+			err = use(t, t.Scan(sourcedb.TableRead{}))
 		}
 	}
 	if err != nil {
@@ -121,10 +118,10 @@ func (j *JoinReader) withScan(ctx context.Context, q documents.Query, use func(*
 }
 
 // Read implements [documents.Reader].
-func (j *JoinReader) Read(ctx context.Context, q documents.Query, each func(*rules.Row) error) error {
-	err := j.withScan(ctx, q, func(opened *JoinedTable, scan JoinScan) error {
-		return scan.Read(ctx, Chunk{After: q.After, Last: q.Last}, func(t *Layout, row *rules.Row) error {
-			if t != opened.Layout {
+func (j *JoinReader) Read(ctx context.Context, q documents.Query, each func(*sourcedb.Row) error) error {
+	err := j.withScan(ctx, q, func(opened *sourcedb.JoinedTable, scan sourcedb.Scan) error {
+		return scan.Read(ctx, sourcedb.Chunk{After: q.After, Last: q.Last}, func(t *sourcedb.Table, row *sourcedb.Row) error {
+			if t != opened.Table {
 				return tablescan.ErrChanged
 			}
 			return each(row)
@@ -138,17 +135,19 @@ func (j *JoinReader) Read(ctx context.Context, q documents.Query, each func(*rul
 
 // NextBound implements [documents.Reader].
 func (j *JoinReader) NextBound(ctx context.Context, q documents.Query, rows int) (bound []string, err error) {
-	err = j.withScan(ctx, q, func(_ *JoinedTable, scan JoinScan) (err error) {
-		bound, err = scan.NextBound(q.After, rows)
+	err = j.withScan(ctx, q, func(_ *sourcedb.JoinedTable, scan sourcedb.Scan) (err error) {
+		bound, err = scan.NextBound(sourcedb.Chunk{After: q.After}, rows)
 		return err
 	})
 	return bound, err
 }
 
-// Count implements [documents.Reader].
+// Count implements [documents.Reader]. It returns 0 if the source can't count.
 func (j *JoinReader) Count(ctx context.Context, q documents.Query, limit int) (count int, err error) {
-	err = j.withScan(ctx, q, func(_ *JoinedTable, scan JoinScan) (err error) {
-		count, err = scan.Count(q.After, limit)
+	err = j.withScan(ctx, q, func(_ *sourcedb.JoinedTable, scan sourcedb.Scan) (err error) {
+		if counter, canCount := scan.(sourcedb.RowCounter); canCount {
+			count, err = counter.CountRows(sourcedb.Chunk{After: q.After}, limit)
+		}
 		return err
 	})
 	return count, err
@@ -159,7 +158,7 @@ type EmitDocument func(document []byte, originals tablestream.Originals) error
 
 // Documents calls each with the documents of the root rows that readRoots passes on. That needs another connection than the
 // builder's.
-func Documents(ctx context.Context, p *documents.Plan, b *documents.Builder, readRoots Func, each EmitDocument) error {
+func Documents(ctx context.Context, p *documents.Plan, b *documents.Builder, readRoots sourcedb.ReadFunc, each EmitDocument) error {
 	emit := func(_, document []byte) error {
 		if document == nil {
 			return nil
@@ -168,7 +167,7 @@ func Documents(ctx context.Context, p *documents.Plan, b *documents.Builder, rea
 	}
 
 	root := Member{Table: p.Root().Table}
-	err := readRoots(ctx, func(t *Layout, row *rules.Row) error {
+	err := readRoots(ctx, func(t *sourcedb.Table, row *sourcedb.Row) error {
 		if !root.Fits(t) {
 			return tablescan.ErrChanged
 		}

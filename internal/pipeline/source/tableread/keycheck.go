@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 )
 
 // The database does not enforce a key that only a rule names. Each target would treat a duplicate key in its own way:
@@ -40,7 +40,7 @@ func NewKeyCheck(t *Member) *KeyCheck {
 }
 
 // Add is called for each row that is sent.
-func (c *KeyCheck) Add(row *rules.Row) (err error) {
+func (c *KeyCheck) Add(row *sourcedb.Row) (err error) {
 	if c == nil {
 		return nil
 	}

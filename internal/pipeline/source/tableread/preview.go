@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
@@ -25,30 +26,31 @@ type presentPlans struct {
 }
 
 // planDocuments returns the plans that can be made, and the errors of the others.
-func (s *Settings) planDocuments(ctx context.Context, open OpenJoin) (*presentPlans, error) {
-	p := &presentPlans{prefix: s.Prefix, reader: JoinReader{Open: open, tables: map[*documents.Table]*JoinedTable{}}}
+func (s *Settings) planDocuments(ctx context.Context, open sourcedb.OpenJoin) (*presentPlans, error) {
+	p := &presentPlans{prefix: s.Prefix, reader: JoinReader{Open: open, tables: map[*documents.Table]*sourcedb.JoinedTable{}}}
 	session, err := p.reader.Connect(ctx)
 	if err != nil {
 		return p, err
 	}
-	names, err := session.Tables()
+	ids, err := session.Tables()
 	if err != nil {
 		return p, err
 	}
 
 	var tables []*documents.Table
-	for _, name := range names {
+	for _, id := range ids {
+		name := id.TableName()
 		if !s.Joins(name) {
 			continue
 		}
 		t := &documents.Table{}
 		t.Name, tables = name, append(tables, t)
-		opened, err := session.Open(name, 0, "")
+		opened, err := session.Open(sourcedb.Version{ID: id})
 		if t.Err = err; err != nil {
 			continue
 		}
 
-		t.Columns, t.Key, t.Facts, p.reader.tables[t] = opened.Columns(), opened.Key, opened.Facts, opened
+		t.Columns, t.Key, t.Facts, p.reader.tables[t] = joinedColumns(opened), opened.Key, Survey(opened).Facts, opened
 	}
 
 	var problems []error
@@ -73,11 +75,11 @@ func (p *presentPlans) release() { p.reader.Close() }
 func (p *presentPlans) problems() (problems []string) {
 	for _, plan := range p.plans {
 		for _, c := range plan.Unindexed {
-			message, _ := p.reader.tables[c.Table].DescribeUnindexed(plan.Spec, c)
+			message, _ := Survey(p.reader.tables[c.Table]).DescribeUnindexed(plan.Spec, c)
 			problems = append(problems, message)
 		}
 		for _, c := range plan.Unlogged {
-			if t := p.reader.tables[c.Table]; t.CompleteIdentity == nil {
+			if t := Survey(p.reader.tables[c.Table]); t.CompleteIdentity == nil {
 				problems = append(problems, t.DescribeUnlogged(plan.Spec, c))
 			}
 		}
@@ -87,7 +89,7 @@ func (p *presentPlans) problems() (problems []string) {
 
 // CheckDocuments returns an error for each of replica.documents that does not fit the tables, and for each index or replica
 // identity that they lack.
-func (s *Settings) CheckDocuments(ctx context.Context, open OpenJoin) error {
+func (s *Settings) CheckDocuments(ctx context.Context, open sourcedb.OpenJoin) error {
 	if len(s.Documents) == 0 {
 		return nil
 	}
@@ -101,7 +103,7 @@ func (s *Settings) CheckDocuments(ctx context.Context, open OpenJoin) error {
 }
 
 // NewPreviewer returns the session that shows the first documents of each kind.
-func NewPreviewer(s *Settings, open OpenJoin) calls.Router {
+func NewPreviewer(s *Settings, open sourcedb.OpenJoin) calls.Router {
 	router := calls.Router{}
 	plans.OfDocuments.Handle(router, func(ctx context.Context, r plans.Samples) (plans.Documents, error) {
 		return s.preview(ctx, open, r.Count)
@@ -109,7 +111,7 @@ func NewPreviewer(s *Settings, open OpenJoin) calls.Router {
 	return router
 }
 
-func (s *Settings) preview(ctx context.Context, open OpenJoin, count int) (result plans.Documents, _ error) {
+func (s *Settings) preview(ctx context.Context, open sourcedb.OpenJoin, count int) (result plans.Documents, _ error) {
 	if open == nil {
 		return result, errors.New("the source has no documents to preview")
 	}
@@ -120,13 +122,13 @@ func (s *Settings) preview(ctx context.Context, open OpenJoin, count int) (resul
 	}
 
 	// A rule that names no table would leave the values that it is meant to hide.
-	names, err := p.reader.session.Tables()
+	ids, err := p.reader.session.Tables()
 	if err != nil {
 		return result, err
 	}
-	captured := make([]*rules.Table, len(names))
-	for i, name := range names {
-		captured[i] = &rules.Table{Name: name}
+	captured := make([]*rules.Table, len(ids))
+	for i, id := range ids {
+		captured[i] = &rules.Table{Name: id.TableName()}
 	}
 	if err := s.CheckRules(captured); err != nil {
 		return result, err
@@ -144,15 +146,15 @@ func (s *Settings) preview(ctx context.Context, open OpenJoin, count int) (resul
 // addSample reads the first documents of a plan.
 func (p *presentPlans) addSample(ctx context.Context, preview *plans.Preview, plan *documents.Plan, count int) error {
 	const maxRoots, maxBytes = 100, 1 << 20
-	scan, builder := p.reader.tables[plan.Root()].Scan(Request{}), plan.NewBuilder(&p.reader)
+	scan, builder := p.reader.tables[plan.Root()].Scan(sourcedb.TableRead{}), plan.NewBuilder(&p.reader)
 	builder.LeftOut = documents.NewLeftOut(documents.LeftOutKeys{}, nil)
 
-	last, err := scan.NextBound(nil, maxRoots) // the rules may leave out some
+	last, err := scan.NextBound(sourcedb.Chunk{}, maxRoots) // the rules may leave out some
 	if err != nil {
 		return err
 	}
 	roots := 0
-	err = scan.Read(ctx, Chunk{Last: last}, func(_ *Layout, row *rules.Row) error {
+	err = scan.Read(ctx, sourcedb.Chunk{Last: last}, func(_ *sourcedb.Table, row *sourcedb.Row) error {
 		if roots++; roots > maxRoots {
 			return nil
 		}

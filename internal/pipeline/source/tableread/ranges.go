@@ -10,6 +10,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/calls"
@@ -18,44 +19,10 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
-// RangeSession reads ranges over a connection of its own. cdc.RangeSession has the contract of its methods.
-type RangeSession interface {
-	// Open opens the tables that one transaction reads together.
-	Open(ctx context.Context, spec *RangeSpec, members []*Member) (*OpenTables, error)
-	End() error
-	Close()
-
-	// FailureOf returns what an error of the database means for a load.
-	FailureOf(err error) *load.Failure
-}
-
-// OpenTables are tables that are open in a [RangeSession].
-type OpenTables struct {
-	Scans      []RangeScan // one for each
-	IsInMemory bool        // their transaction has ended
-
-	// Begin begins the transaction for a request, and returns the place that the stream has to pass.
-	Begin func(ctx context.Context, r *load.ReadRequest) (load.Place, error)
-}
-
-// RangeScan reads a table in a [RangeSession].
-type RangeScan struct {
-	Scan          Scan
-	Order         string // describes the columns that bounds refer to
-	Rows          int    // the most that a range should have
-	HasIntegerKey bool
-
-	// These are nil if the source lacks the ability.
-	Watcher LockWatcher
-	Columns ColumnScan
-	Native  NativeScan
-	Heap    HeapScan
-}
-
 // RangeSource opens the sessions of a [RangeReader].
 type RangeSource interface {
 	// Open opens a session, which stops its work when ctx ends.
-	Open(ctx context.Context) (RangeSession, error)
+	Open(ctx context.Context) (sourcedb.RangeSession, error)
 
 	// Notes returns all conditions and counters that the sessions have reported so far.
 	Notes() RangeNotes
@@ -65,7 +32,7 @@ type RangeSource interface {
 type RangeSpec struct {
 	Name    tablestream.Name `json:"name"`
 	Columns string           `json:"columns"` // see Seal
-	Place   load.Place       `json:"place"`
+	Place   sourcedb.Place   `json:"place"`
 	Members []Member         `json:"members"` // for documents, their root
 
 	Polling *Polling `json:"polling,omitempty"` // nil unless the rows have to be hashed
@@ -98,15 +65,15 @@ type RangeNotes struct {
 
 // NewRangeReader returns the session in which a worker reads ranges and previews documents. openJoin is nil unless the source can
 // join tables.
-func NewRangeReader(s *Settings, from RangeSource, openJoin OpenJoin) *RangeReader {
-	r := &RangeReader{settings: s, source: from, joins: JoinReader{Open: openJoin}, open: map[int]*OpenTables{}}
+func NewRangeReader(s *Settings, from RangeSource, openJoin sourcedb.OpenJoin) *RangeReader {
+	r := &RangeReader{settings: s, source: from, joins: JoinReader{Open: openJoin}, open: map[int]*openTables{}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.messages.Reader, r.Router = r, NewPreviewer(s, openJoin)
 	r.Router[calls.Loads] = r.serveLoad
 	return r
 }
 
-// RangeReader is the [load.Reader] of all sources. It applies the rules to the rows of a [RangeSession].
+// RangeReader is the [load.Reader] of all sources. It applies the rules to the rows of a [sourcedb.RangeSession].
 type RangeReader struct {
 	calls.Router
 	settings *Settings
@@ -115,16 +82,16 @@ type RangeReader struct {
 	ctx      context.Context // of the sessions; it ends with Close
 	cancel   context.CancelFunc
 
-	noted   RangeNotes   // the conditions and the counters that the task has been told of
-	session RangeSession // nil while there is none
+	noted   RangeNotes            // the conditions and the counters that the task has been told of
+	session sourcedb.RangeSession // nil while there is none
 	joins   JoinReader
-	ahead   map[int64]*OpenTables // of the last group, by the IDs of their specs
+	ahead   map[int64]*openTables // of the last group, by the IDs of their specs
 
 	specID   int64
 	spec     RangeSpec
 	members  []*rangeMember
 	read     []*rangeMember      // those in the scope, by load.Range.Member
-	open     map[int]*OpenTables // in the present session, by load.Range.Member
+	open     map[int]*openTables // in the present session, by load.Range.Member
 	document *documents.Plan     // nil unless the stream has documents
 
 	definition *tablestream.Definition // that the rules give the rows
@@ -133,8 +100,8 @@ type RangeReader struct {
 // rangeMember is a source table that a reader has a spec for.
 type rangeMember struct {
 	Member
-	scan    *RangeScan    // of the present read
-	columns *ColumnOutput // nil until it is needed
+	scan    *sourcedb.RangeScan // of the present read
+	columns *columnOutput       // nil until it is needed
 }
 
 func (r *RangeReader) serveLoad(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
@@ -256,22 +223,22 @@ func (r *RangeReader) failureOf(err error) *load.Failure {
 	_, isRepeated := errors.AsType[*RepeatedKeyError](err)
 
 	switch {
-	case errors.Is(err, ErrBusy), errors.Is(err, ErrYielded):
+	case errors.Is(err, sourcedb.ErrBusy), errors.Is(err, ErrYielded):
 		return load.Fail(load.SourceBusy, err)
 	case errors.Is(err, errOverdue):
 		return load.Fail(load.Overdue, err)
-	case errors.Is(err, ErrSnapshotLost):
+	case errors.Is(err, sourcedb.ErrSnapshotLost):
 		return load.Fail(load.SnapshotLost, err)
 	case isRepeated:
 		return load.Fail(load.KeyRepeated, err)
 	case errors.Is(err, errLargeNativeRow):
 		return load.Fail(load.NotNative, err)
-	case errors.Is(err, ErrOtherOrder):
+	case errors.Is(err, sourcedb.ErrOtherOrder):
 		return load.Fail(load.OrderChanged, err)
 	case errors.Is(err, tablescan.ErrChanged):
 		return load.Fail(load.SourceChanged, err)
 	}
-	return r.session.FailureOf(err)
+	return r.classify(err)
 }
 
 // takeNotes returns what is new since the last range, or nil.
@@ -322,22 +289,22 @@ func (r *rangeRead) run(ctx context.Context) error {
 		return r.out.Start(load.Start{Place: r.spec.Place})
 	}
 
-	members, tables, err := r.openTables(ctx)
+	members, tables, err := r.tablesOfRange(ctx)
 	if err != nil {
 		return err
 	}
-	start, err := r.findEnd(tables.Scans)
+	start, err := r.findEnd(tables.scans)
 	if err != nil {
 		return err
 	}
 
-	if start.Place, err = tables.Begin(ctx, r.request); err != nil {
+	if start.Place, err = r.begin(ctx, tables); err != nil {
 		return err
 	}
 	if err := r.out.Start(start); err != nil {
 		return err
 	}
-	if err := r.readChunk(ctx, members, watcherOf(tables.Scans), start); err != nil || tables.IsInMemory {
+	if err := r.readChunk(ctx, members, watcherOf(tables.scans), start); err != nil || tables.isInMemory {
 		return err
 	}
 	if err := r.session.End(); err != nil {
@@ -346,8 +313,8 @@ func (r *rangeRead) run(ctx context.Context) error {
 	return r.endHashes()
 }
 
-// openTables opens the source tables of the range, unless the session has them.
-func (r *rangeRead) openTables(ctx context.Context) (members []*rangeMember, _ *OpenTables, _ error) {
+// tablesOfRange opens the source tables of the range, unless the session has them.
+func (r *rangeRead) tablesOfRange(ctx context.Context) (members []*rangeMember, _ *openTables, _ error) {
 	members, index := r.read, r.request.Range.Member
 	if index != load.AllMembers {
 		if index < 0 || index >= len(members) {
@@ -357,11 +324,7 @@ func (r *rangeRead) openTables(ctx context.Context) (members []*rangeMember, _ *
 	}
 
 	if r.open[index] == nil {
-		described := make([]*Member, len(members))
-		for i, m := range members {
-			described[i] = &m.Member
-		}
-		tables, err := r.session.Open(ctx, &r.spec, described)
+		tables, err := r.openMembers(ctx, members)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -369,7 +332,7 @@ func (r *rangeRead) openTables(ctx context.Context) (members []*rangeMember, _ *
 	}
 
 	for i, m := range members {
-		m.scan = &r.open[index].Scans[i]
+		m.scan = &r.open[index].scans[i]
 	}
 	return members, r.open[index], nil
 }
@@ -377,16 +340,17 @@ func (r *rangeRead) openTables(ctx context.Context) (members []*rangeMember, _ *
 var errOverdue = errors.New("a range has taken longer than loads.max_range_time")
 
 // readChunk reads the range within its transaction.
-func (r *rangeRead) readChunk(ctx context.Context, members []*rangeMember, watcher LockWatcher, start load.Start) error {
-	c, large, began := Chunk{After: r.request.Range.After, Last: start.Last}, r.request.Large, time.Now()
+func (r *rangeRead) readChunk(ctx context.Context, members []*rangeMember, watcher sourcedb.LockWatcher, start load.Start) error {
+	c, large, began := sourcedb.Chunk{After: r.request.Range.After, Last: start.Last}, r.request.Large, time.Now()
 	isLarge := (start.IsLarge || r.request.Range.IsLarge) && large.Readers > 0
+	_, isHeap := members[0].scan.Scan.(sourcedb.HeapScan)
 	switch {
 	case start.Order == pageOrder:
-		c.Kind = PageRange
-	case members[0].scan.Heap != nil && isLarge && r.request.Offer.PrefersKeyOrder:
-		c.Kind = SortedKeyRange
-	case members[0].scan.Heap != nil && (isLarge || c.After == nil && c.Last == nil):
-		c.Kind = UnorderedKeyRange
+		c.Kind = sourcedb.PageRange
+	case isHeap && isLarge && r.request.Offer.PrefersKeyOrder:
+		c.Kind = sourcedb.SortedKeyRange
+	case isHeap && (isLarge || c.After == nil && c.Last == nil):
+		c.Kind = sourcedb.UnorderedKeyRange
 	}
 
 	if rate := r.request.RowsPerSecond; isLarge {
@@ -420,7 +384,7 @@ func (r *rangeRead) readChunk(ctx context.Context, members []*rangeMember, watch
 }
 
 // readMember passes on the rows that the rules make of a chunk.
-func (r *rangeRead) readMember(ctx context.Context, m *rangeMember, c Chunk) error {
+func (r *rangeRead) readMember(ctx context.Context, m *rangeMember, c sourcedb.Chunk) error {
 	readRows := func(ctx context.Context, emit Emit) error { return m.scan.Scan.Read(ctx, c, emit) }
 	if r.document != nil {
 		r.report.Obstacle = DocumentsObstacle
@@ -430,7 +394,7 @@ func (r *rangeRead) readMember(ctx context.Context, m *rangeMember, c Chunk) err
 	r.beginHashes(m)
 	keys := NewKeyCheck(&m.Member)
 	defer keys.Close()
-	emit := func(t *Layout, row *rules.Row) (err error) {
+	emit := func(t *sourcedb.Table, row *sourcedb.Row) (err error) {
 		if r.pace.Wait(ctx); !m.Fits(t) {
 			return tablescan.ErrChanged
 		}
@@ -465,7 +429,7 @@ func (r *rangeRead) readMember(ctx context.Context, m *rangeMember, c Chunk) err
 }
 
 // appendToRange appends a replicated row with its originals to the present piece of a range, and returns its size.
-func (r *rangeRead) appendToRange(out *load.Output, p *rules.Projection, row *rules.Row) (size int, err error) {
+func (r *rangeRead) appendToRange(out *load.Output, p *rules.Projection, row *sourcedb.Row) (size int, err error) {
 	r.originals = r.settings.OriginalsOf(r.originals, p, row)
 	if err := r.prepareForOriginals(out, r.originals, p.HasVectors()); err != nil {
 		return 0, err
@@ -491,7 +455,7 @@ func (r *rangeRead) prepareForOriginals(out *load.Output, originals tablestream.
 }
 
 // readDocuments passes on the documents of some roots. Their other rows are read over another connection, and may be newer.
-func (r *rangeRead) readDocuments(ctx context.Context, readRoots Func) error {
+func (r *rangeRead) readDocuments(ctx context.Context, readRoots sourcedb.ReadFunc) error {
 	if _, err := r.joins.Connect(r.ctx); err != nil {
 		return err
 	}

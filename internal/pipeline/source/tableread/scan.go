@@ -3,33 +3,18 @@ package tableread
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
-	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/connect-api/tablestream"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/pipeline/scopes"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/throttle"
 )
 
-// Layout describes how the values of a row are encoded. It does not change once rows refer to it.
-type Layout struct {
-	Fields []Field
-}
-
-// Field describes one value of a row.
-type Field struct {
-	Name   string
-	Schema *connectapi.Schema
-}
-
-// Matches reports whether rows with the layout are encoded as those of a table with some columns.
-func (l *Layout) Matches(all []rules.Column) bool {
-	return slices.EqualFunc(all, l.Fields, func(a rules.Column, b Field) bool {
+// HasColumns reports whether the rows that a source describes with t are encoded as those of a table with some columns.
+func HasColumns(t *sourcedb.Table, all []rules.Column) bool {
+	return slices.EqualFunc(all, t.Described, func(a rules.Column, b sourcedb.Column) bool {
 		x, y := a.Schema, b.Schema
 		scale, _ := x.Parameter("scale")
 		otherScale, _ := y.Parameter("scale")
@@ -47,66 +32,19 @@ type Member struct {
 
 	Projection *rules.Projection `json:"-"`
 	scope      *scopes.Filter    // nil unless only some of its rows are read
-	checked    *Layout           // the last one that was found to match
+	checked    *sourcedb.Table   // the last one that was found to match
 }
 
-// Fits reports whether rows with a layout have the table's columns.
-func (m *Member) Fits(l *Layout) bool {
-	if m.checked != l && l.Matches(m.Columns) {
-		m.checked = l
+// Fits reports whether the rows that a source describes with t have the member's columns.
+func (m *Member) Fits(t *sourcedb.Table) bool {
+	if m.checked != t && HasColumns(t, m.Columns) {
+		m.checked = t
 	}
-	return m.checked == l
+	return m.checked == t
 }
 
 // Emit receives a row, which is only valid during the call.
-type Emit func(*Layout, *rules.Row) error
-
-// Func calls emit with some rows. It returns tablescan.ErrChanged if their table was altered.
-type Func func(ctx context.Context, emit Emit) error
-
-// Chunk has the keys after one bound, up to and including another. A nil bound leaves that side open.
-type Chunk struct {
-	After, Last []string
-	Kind        ChunkKind
-}
-
-// Scan reads a table in the order of a key.
-type Scan interface {
-	// NextBound returns the key that is about the given number of rows after a bound, or nil if no more rows than that
-	// are left.
-	NextBound(after []string, rows int) ([]string, error)
-	Read(ctx context.Context, c Chunk, emit Emit) error
-}
-
-// Request describes a read beside the stream. cdc.TableRead explains its fields.
-type Request struct {
-	Table     tablestream.Name
-	Number    uint32
-	ChunkRows int
-
-	NeedsStreamed, NeedsUnstreamed, NeedsOriginals bool
-
-	Filter  *tablescan.Filter
-	Sources []string
-
-	Range       *tablescan.Range // nil: all rows
-	RangeColumn string           // the source's name of the column that ranges refer to, or ""
-}
-
-// KeyFunc returns the value that a row has in the column of ranges, or nil if there is no such row.
-type KeyFunc func(ctx context.Context) ([]string, error)
-
-// ErrNoRanges is the error of a search for a key in a table that can only be read whole.
-var ErrNoRanges = fmt.Errorf("%w in ranges, since no index has a whole number as its first key column", tablescan.ErrUnsupported)
-
-// These are errors of reads.
-var (
-	ErrBusy          = errors.New("the read would have to wait for a lock or a transaction")
-	ErrLookupRefused = errors.New("the database has refused a value of a key")
-	ErrOtherLog      = errors.New("a reader has connected to another server than the one whose changes are streamed")
-	ErrSnapshotLost  = errors.New("the snapshot that its readers share can't be read any more")
-	ErrOtherOrder    = errors.New("its key has another order than when its load began")
-)
+type Emit = func(*sourcedb.Table, *sourcedb.Row) error
 
 // stepsPerSecond is how often a throttled read waits.
 const stepsPerSecond = 10

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
@@ -35,7 +36,7 @@ func (s *Settings) Needs(table tablestream.Name) bool {
 }
 
 // OriginalsOf returns the originals that are sent with a replicated row. It reuses the memory of earlier.
-func (s *Settings) OriginalsOf(earlier tablestream.Originals, p *rules.Projection, row *rules.Row) tablestream.Originals {
+func (s *Settings) OriginalsOf(earlier tablestream.Originals, p *rules.Projection, row *sourcedb.Row) tablestream.Originals {
 	if len(row.Originals) == 0 || !s.SendsOriginals {
 		return earlier[:0]
 	}
@@ -43,7 +44,7 @@ func (s *Settings) OriginalsOf(earlier tablestream.Originals, p *rules.Projectio
 }
 
 // KeyOriginalsOf is like OriginalsOf for the key of the row.
-func (s *Settings) KeyOriginalsOf(earlier tablestream.Originals, p *rules.Projection, row *rules.Row) tablestream.Originals {
+func (s *Settings) KeyOriginalsOf(earlier tablestream.Originals, p *rules.Projection, row *sourcedb.Row) tablestream.Originals {
 	if len(row.Originals) == 0 || !s.SendsOriginals {
 		return earlier[:0]
 	}

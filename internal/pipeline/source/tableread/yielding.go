@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/internal/wait"
 )
 
@@ -16,20 +17,13 @@ import (
 // is down or a disk is full. And a table without a key may be a single chunk. So during each slow chunk, a load watches for a
 // statement that waits for the table, and cancels the chunk if it finds one. The load then resumes with a new snapshot.
 
-// LockWatcher watches the lock that the Read of a [Scan] holds on its table.
-type LockWatcher interface {
-	// AwaitLockRequest returns nil as soon as another session waits for a lock that conflicts with that of Read. It runs beside
-	// Read, so it needs a connection of its own. It must return when ctx ends.
-	AwaitLockRequest(ctx context.Context) error
-}
-
 // ErrYielded ends a chunk whose lock another session has asked for.
 var ErrYielded = errors.New("another session has waited for the table")
 
 // Yielding calls read, which reads a chunk. If watcher is not nil, it ends the context of that call when another session
 // asks for the table's lock, and returns ErrYielded. read must call hasLock once it has its first row. Before that, it may
 // itself be waiting for the lock of another session.
-func Yielding(ctx context.Context, watcher LockWatcher, read func(ctx context.Context, hasLock func()) error) error {
+func Yielding(ctx context.Context, watcher sourcedb.LockWatcher, read func(ctx context.Context, hasLock func()) error) error {
 	if watcher == nil {
 		return read(ctx, func() {})
 	}
@@ -47,7 +41,7 @@ func Yielding(ctx context.Context, watcher LockWatcher, read func(ctx context.Co
 }
 
 // watchLock ends a read when its lock is asked for. After an error of its own connection, it tries again.
-func watchLock(ctx context.Context, watcher LockWatcher, end context.CancelCauseFunc) {
+func watchLock(ctx context.Context, watcher sourcedb.LockWatcher, end context.CancelCauseFunc) {
 	const usualChunkTime = 500 * time.Millisecond
 	for wait.Sleep(ctx, usualChunkTime) {
 		if watcher.AwaitLockRequest(ctx) == nil {
@@ -57,11 +51,11 @@ func watchLock(ctx context.Context, watcher LockWatcher, end context.CancelCause
 }
 
 // watcherOf returns a watcher for the tables that one transaction holds, or nil if they have none.
-func watcherOf(scans []RangeScan) LockWatcher {
+func watcherOf(scans []sourcedb.RangeScan) sourcedb.LockWatcher {
 	var all lockWatchers
 	for _, s := range scans {
-		if s.Watcher != nil {
-			all = append(all, s.Watcher)
+		if watcher, canWatch := s.Scan.(sourcedb.LockWatcher); canWatch {
+			all = append(all, watcher)
 		}
 	}
 
@@ -75,7 +69,7 @@ func watcherOf(scans []RangeScan) LockWatcher {
 }
 
 // lockWatchers watches the tables of a merged table. They take turns, since there may be more of them than free connections.
-type lockWatchers []LockWatcher
+type lockWatchers []sourcedb.LockWatcher
 
 func (w lockWatchers) AwaitLockRequest(ctx context.Context) error {
 	const turn = 2 * time.Second // a watcher may need more than a second to notice a request

@@ -5,11 +5,11 @@ import (
 	"errors"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/source"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
@@ -47,7 +47,7 @@ func (l *Loader) Restore(requests map[string]load.Request) error {
 // times in a row if they meet a table that is locked, or was altered after the snapshot, as the loads of documents can.
 func (l *Loader) ShouldRetry(err error) bool {
 	const maxRetries = 5
-	mayPass := errors.Is(err, tablescan.ErrChanged) || errors.Is(err, tableread.ErrBusy)
+	mayPass := errors.Is(err, tablescan.ErrChanged) || errors.Is(err, sourcedb.ErrBusy)
 	if !mayPass || l.retries >= maxRetries {
 		l.retries = 0
 		return false
@@ -66,9 +66,9 @@ type Writer struct {
 }
 
 // Begin returns the writer for a job. If the job is the first of its load, begun is what all its jobs must store.
-func (l *Loader) Begin(job source.Job) (w *Writer, begun *source.Load, err error) {
+func (l *Loader) Begin(job *sourcedb.Job) (w *Writer, begun *sourcedb.Load, err error) {
 	w = &Writer{settings: l.settings, out: l.engine.OutputOf(job.Load.Topic)}
-	if w.table, begun, err = w.out.Begin(job.Table); err != nil {
+	if w.table, begun, err = w.out.Begin(job); err != nil {
 		return nil, nil, err
 	}
 	if w.out.Document() == nil {
@@ -81,8 +81,8 @@ func (l *Loader) Begin(job source.Job) (w *Writer, begun *source.Load, err error
 func (w *Writer) IsMerged() bool { return w.out.IsMerged() }
 
 // AddRow sends a row unless the rules leave it out. With an origin, the row also becomes an event.
-func (w *Writer) AddRow(layout *tableread.Layout, row *rules.Row, origin connectapi.Value) (err error) {
-	if !w.table.Fits(layout) {
+func (w *Writer) AddRow(t *sourcedb.Table, row *sourcedb.Row, origin connectapi.Value) (err error) {
+	if !w.table.Fits(t) {
 		return errors.New("a row does not have the columns that the table was defined with")
 	}
 

@@ -20,7 +20,7 @@ const MaxFreshness = time.Hour
 
 // FreshnessRule says how often some tables are committed. The first rule that matches a table counts.
 type FreshnessRule struct {
-	Match  string `json:"match"`        // see [Matches]
+	Match  string `json:"match"`        // see [tablestream.Matches]
 	Millis int64  `json:"ms,omitempty"` // 0: as the target's other tables
 }
 

@@ -29,7 +29,7 @@ const (
 	KeepPastValues  = "keep"
 )
 
-// AppendHash appends the mask [Hashed] of a value's text: its HMAC-SHA256 under the pipeline's secret, in hexadecimal digits. Equal
+// AppendHash appends the mask [tablestream.Hashed] of a value's text: its HMAC-SHA256 under the pipeline's secret, in hexadecimal digits. Equal
 // values get equal hashes, so a masked column can still be a key or be joined. mac has that secret. dst and text may share memory.
 func AppendHash(dst []byte, mac hash.Hash, text []byte) []byte {
 	mac.Reset()

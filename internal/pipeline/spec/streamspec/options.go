@@ -42,7 +42,7 @@ const (
 const WholeRowsKey = "replica.whole.rows"
 
 // LoadsKey is the setting of a source that says how it loads tables. With [InRanges], workers copy the rows to the targets while
-// the stream goes on, and the topic only has a [RangeMark] for each step. Otherwise the rows are sent in blocks.
+// the stream goes on, and the topic only has a streamformat.RangeMark for each step. Otherwise the rows are sent in blocks.
 const LoadsKey = "replica.loads"
 
 // InRanges is a value of [LoadsKey].

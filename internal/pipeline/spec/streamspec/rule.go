@@ -21,7 +21,7 @@ const CutoverTable = "_penstock_cutover"
 
 // Rule says which tables a source sends, and how. The first rule that matches a table counts.
 type Rule struct {
-	Match   string            `json:"match"`             // see [Matches]
+	Match   string            `json:"match"`             // see [tablestream.Matches]
 	To      string            `json:"to,omitempty"`      // the name of the table in targets; several tables are merged into it
 	Where   string            `json:"where,omitempty"`   // an expression of CEL over row
 	Exclude []string          `json:"exclude,omitempty"` // columns
@@ -49,7 +49,7 @@ type Rule struct {
 
 	Extract map[string]Extraction `json:"extract,omitempty"` // by the names of new columns
 
-	// These are for search indexes, see [Definition.Mapping].
+	// These are for search indexes, see [tablestream.Definition.Mapping].
 	Mapping       map[string]map[string]string `json:"mapping,omitempty"`
 	IndexSettings map[string]string            `json:"index_settings,omitempty"`
 

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -17,7 +18,7 @@ const maxMessageBytes = 14 << 20
 // converter is the memory that a table reuses from one event to the next.
 type converter struct {
 	values        []connectapi.Value
-	before, after rules.Row
+	before, after sourcedb.Row
 	changes       [2]streamformat.Change // a delete, and an insert or an update
 
 	keepsKey  bool // the column _key has values
@@ -99,7 +100,7 @@ func (t *Table) IsNewRow() bool { return t.isNewRow }
 
 // noteKey reports whether no earlier row can have had the key of a row. Snapshots and counters give their keys in
 // ascending order.
-func (t *Table) noteKey(row *rules.Row) (isNew bool) {
+func (t *Table) noteKey(row *sourcedb.Row) (isNew bool) {
 	if t.integerKey < 0 {
 		return !t.IsOrdered()
 	}
@@ -123,7 +124,7 @@ func (t *Table) useProjection(p *rules.Projection) {
 
 // rowsOf returns the row that an event removes or replaces, as far as it is needed, and the row that it writes. Either
 // may be nil.
-func (t *Table) rowsOf(e *Event) (before, after *rules.Row, err error) {
+func (t *Table) rowsOf(e *Event) (before, after *sourcedb.Row, err error) {
 	if err := t.checkHiddenMembers(e); err != nil {
 		return nil, nil, err
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
 // layout maps the fields of one struct schema to the columns of a table.
@@ -119,7 +119,7 @@ func (t *Table) isSent(column int) bool {
 var noFields = connectapi.NewValue(connectapi.NewStruct("").MustBuild(), []byte{})
 
 // encode makes a row of the table from a struct of an event.
-func (t *Table) encode(row *rules.Row, e *Event, v connectapi.Value) error {
+func (t *Table) encode(row *sourcedb.Row, e *Event, v connectapi.Value) error {
 	l, err := t.layoutFor(v.Schema())
 	if err != nil {
 		return err
@@ -177,7 +177,7 @@ func (t *Table) encode(row *rules.Row, e *Event, v connectapi.Value) error {
 }
 
 // encodePlace begins a row with the columns in placeNames.
-func (t *Table) encodePlace(row *rules.Row, e *Event) (err error) {
+func (t *Table) encodePlace(row *sourcedb.Row, e *Event) (err error) {
 	data := connectapi.AppendString(connectapi.AppendNotNull(row.Data), t.ShownTopic)
 	row.Ends = append(row.Ends, len(data))
 	for _, n := range [...]int64{int64(e.Partition), e.Offset, e.Stamp.Sent} {

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
 // A table needs the old row of an event if it has no key, or if its rule names another key than the messages have. But
@@ -133,7 +133,7 @@ var zeroText = regexp.MustCompile(`^((1970-01-01[T ]?)?[-+0.:]*Z?|P[0.YMDTHS]+|\
 
 // completeKeyless fills in the values that the rows of a table without a key lack. Targets find such a row by all of its
 // values, and can't keep any. Either row may be nil.
-func (t *Table) completeKeyless(e *Event, before, after *rules.Row) error {
+func (t *Table) completeKeyless(e *Event, before, after *sourcedb.Row) error {
 	if before != nil && after != nil && len(before.Unavailable)+len(after.Unavailable) > 0 {
 		fillIn(after, before)
 		if e.isFrom(sqlServer) { // Oracle leaves an old value out even if it has changed
@@ -156,7 +156,7 @@ func (t *Table) completeKeyless(e *Event, before, after *rules.Row) error {
 }
 
 // takeUnavailable makes nulls of the unavailable values in a row. It returns one of their columns that targets get, or "".
-func (t *Table) takeUnavailable(row *rules.Row) (column string) {
+func (t *Table) takeUnavailable(row *sourcedb.Row) (column string) {
 	if row == nil {
 		return ""
 	}

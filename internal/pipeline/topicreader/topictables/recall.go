@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
 // Debezium leaves unchanged TOAST values out of an update, and targets keep the values that they have. That is not
@@ -22,7 +22,7 @@ const recentBytes = 32 << 20
 
 // recentRows has the rows that the tables of a source have written last.
 type recentRows struct {
-	newer, older map[recentKey]*rules.Row
+	newer, older map[recentKey]*sourcedb.Row
 	bytes        int // of newer
 	lastPass     int
 }
@@ -32,10 +32,10 @@ type recentKey struct {
 	key  string
 }
 
-func (r *recentRows) put(key recentKey, row *rules.Row) {
+func (r *recentRows) put(key recentKey, row *sourcedb.Row) {
 	const overhead = 200
 	if r.newer == nil || r.bytes > recentBytes {
-		r.newer, r.older, r.bytes = map[recentKey]*rules.Row{}, r.newer, 0
+		r.newer, r.older, r.bytes = map[recentKey]*sourcedb.Row{}, r.newer, 0
 	}
 	if old := r.newer[key]; old != nil {
 		r.bytes -= len(old.Data)
@@ -43,7 +43,7 @@ func (r *recentRows) put(key recentKey, row *rules.Row) {
 		r.bytes += overhead + len(key.key) + 8*len(row.Ends)
 	}
 
-	r.newer[key] = &rules.Row{
+	r.newer[key] = &sourcedb.Row{
 		Data:        slices.Clone(row.Data),
 		Ends:        slices.Clone(row.Ends),
 		Unavailable: slices.Clone(row.Unavailable),
@@ -72,7 +72,7 @@ func (t *Table) Rewind() {
 func (t *Table) ForgetRows() { t.recall.pass, t.eventPass = 0, 0 }
 
 // completeRow fills in the unavailable values of a row if the targets can't. isNew says that they have no row with its key.
-func (t *Table) completeRow(e *Event, before, after *rules.Row, isNew bool) error {
+func (t *Table) completeRow(e *Event, before, after *sourcedb.Row, isNew bool) error {
 	r, p := &t.recall, t.projection
 	lacksValues := after != nil && len(after.Unavailable) > 0
 	targetLacksValues := lacksValues && (isNew || t.settings.NeedsWholeRows) && p.AppendUnavailable(nil, after) != nil
@@ -86,7 +86,7 @@ func (t *Table) completeRow(e *Event, before, after *rules.Row, isNew bool) erro
 		return nil
 	}
 
-	keyOf := func(row *rules.Row) recentKey {
+	keyOf := func(row *sourcedb.Row) recentKey {
 		key, _ := p.AppendKey(nil, row) // the caller meets the same error
 		return recentKey{r.pass, string(key)}
 	}
@@ -101,7 +101,7 @@ func (t *Table) completeRow(e *Event, before, after *rules.Row, isNew bool) erro
 				from = recentKey{}
 			}
 		}
-		fillIn(after, cmp.Or(recent.newer[from], recent.older[from], &rules.Row{}))
+		fillIn(after, cmp.Or(recent.newer[from], recent.older[from], &sourcedb.Row{}))
 	}
 	t.settings.recent.put(keyOf(after), after)
 
@@ -131,8 +131,8 @@ func (t *Table) warnOfUnavailable(e *Event, column string) {
 }
 
 // fillIn replaces the unavailable values of a row by those that an earlier row has.
-func fillIn(row, earlier *rules.Row) {
-	var filled rules.Row
+func fillIn(row, earlier *sourcedb.Row) {
+	var filled sourcedb.Row
 	for i := range row.Ends {
 		value := row.Value(i)
 		switch {
