@@ -58,7 +58,7 @@ func (t *tableReplica) adopt(ctx context.Context, topic string, d *tablestream.D
 		return err
 	}
 
-	t.table.state.SkipsChanges, t.table.state.ChangeMillis = true, former.ChangeMillis
+	t.table.state.SkipChanges(former.ChangeMillis)
 	t.table.noteGap(tablestate.CauseAdopted)
 	t.table.inheritRows(&former)
 	t.table.stored = t.table.state

@@ -170,10 +170,13 @@ func (t *storedTable) inheritRows(former *tablestate.State) {
 	if former.Version == 0 {
 		t.state.MayCompare, t.formerFidelity = t.target.ComparisonChecker != nil, t.state.Fidelity
 	} else if former.Mode == t.cfg.Mode && former.Copy == "" && !former.IsWayBack && former.IsSound() {
-		t.state.MayCompare, t.state.Hidden, t.formerFidelity = true, former.Hidden, former.Fidelity
+		t.state.AllowComparison(former.Hidden)
+		t.formerFidelity = former.Fidelity
 	}
 
-	t.state.MayCompare = t.state.MayCompare && t.cfg.Copy == ""
+	if t.cfg.Copy != "" {
+		t.state.RuleOutComparison()
+	}
 	t.stored = t.state
 }
 
@@ -186,8 +189,7 @@ func (t *tableReplica) reviewComparability(r *streamformat.Record) {
 	case s.IsCurrent() && !s.HasLoad() && !s.IsComparing:
 		s.Hidden = r.Hidden
 	case s.MayCompare:
-		s.WhyLoaded = t.table.whyNotCompared(r.Definition, r.Hidden)
-		s.MayCompare = s.WhyLoaded == ""
+		s.ReviewComparison(t.table.whyNotCompared(r.Definition, r.Hidden))
 	}
 }
 

@@ -165,7 +165,7 @@ func (t *storedTable) awaitCorrections(refused tablestate.LeftOutRows) {
 	if len(refused) > 0 {
 		remedy = "Correct the rows in the source or edit the mapping, and the table is loaded again"
 	}
-	t.state.Cause += ". " + remedy
+	t.state.AddRemedy(remedy)
 	t.state.AwaitChanges(refused)
 }
 

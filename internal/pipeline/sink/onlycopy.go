@@ -9,7 +9,6 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
-	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
@@ -41,9 +40,7 @@ func (ld *loader) beginPartial(ctx context.Context, r *streamformat.Record) erro
 			t.name, s.Cause, r.Partial))
 	}
 
-	s.Generation, s.Staged, s.Gap = r.Generation, nil, tablestate.Gap{}
-	s.NeedsLoad, s.IsRejected = false, false
-	s.EndLoad()
+	s.KeepRows(r)
 	return t.useShape()
 }
 

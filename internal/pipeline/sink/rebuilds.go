@@ -257,7 +257,7 @@ func (ld *loader) reviewLoad(ctx context.Context, r *streamformat.Record) (isDec
 
 	isDeclined = t.canBeFed() && !s.HasLoad() && !s.IsComparing && ld.designer.IsUpToDate(s.Live, r.Definition)
 	if isDeclined {
-		s.Generation = r.Generation
+		s.DeclineLoad(r)
 	}
 	return isDeclined, nil
 }

@@ -242,8 +242,8 @@ func (t *tableReplica) drop(ctx context.Context, r *streamformat.Record, cause s
 	if s.IsComparing {
 		s.NeedResync(cause)
 	}
-	s.Position, s.IsDropped, s.MovedTo = r.Position, true, r.MovedTo
-	s.Feed.IsIntact = false
+	s.NoteDropped(r.MovedTo)
+	s.Position, s.Feed.IsIntact = r.Position, false
 	return nil
 }
 

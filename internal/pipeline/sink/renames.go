@@ -345,7 +345,8 @@ func (d *dispatcher) storeSkippedRename(ctx context.Context, rename *skippedRena
 		} else {
 			s.MissRename(causeOfSkipping)
 		}
-		s.IsDropped, s.MovedTo, t.stored = true, rename.movedTo, t.state
+		t.stored = t.state
+		s.NoteDropped(rename.movedTo)
 		return t.rename(ctx, name, s) // with the same name, that only stores the state
 	}
 	return nil

@@ -47,7 +47,7 @@ func (sc *schemaChanger) follow(ctx context.Context, r *streamformat.Record) err
 		return nil
 	}
 	if sc.table.state.IsDropped {
-		sc.table.state.IsDropped, sc.table.state.MovedTo = false, ""
+		sc.table.state.NoteReturned()
 		sc.table.state.NeedResync("the source has a table of this name again")
 	}
 	if d.IsProvisional {

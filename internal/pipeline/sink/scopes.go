@@ -180,7 +180,7 @@ func (ld *loader) beginScope(ctx context.Context, offset int64, r *streamformat.
 		ld.checkScope(r.Scope, r)
 	}
 	if s.NeedsLoad {
-		s.Generation = r.Generation
+		s.DeclineLoad(r)
 		return nil
 	}
 

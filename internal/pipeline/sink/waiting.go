@@ -50,7 +50,9 @@ func (w *tableWriter) noteDamage(ctx context.Context, cause error) error {
 	// The request to rewind is ignored, since the returned error makes the records come again anyway.
 	_ = w.abandonRanges("")
 	w.table.noteGap(fmt.Sprintf("%.1000s", cause))
-	w.table.state.MayCompare = w.table.state.MayCompare && errors.Is(cause, replica.ErrMayLackChanges)
+	if !errors.Is(cause, replica.ErrMayLackChanges) {
+		w.table.state.RuleOutComparison()
+	}
 	if err := w.table.write(ctx, w.table.state, nil); err != nil {
 		return holdChanges(err)
 	}

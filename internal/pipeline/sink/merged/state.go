@@ -121,7 +121,7 @@ func (s *state) servers() []string { return slices.Sorted(maps.Keys(s.Parts)) }
 // take notes the state that a part has after a step. The first part that a pipeline takes makes it the table's owner.
 func (s *state) take(step *partStep) {
 	if s.Owner != step.state.Owner {
-		copyOwner(&s.State, &step.state)
+		s.Ownership = step.state.Ownership
 
 		// Each part gets a new revision, so that the next step of the former owner fails with a conflict (I4).
 		for server, p := range s.Parts {
@@ -158,11 +158,6 @@ func (s *state) tick() {
 	if s.Current().HasSyncedAt() {
 		s.Clock.Tick(time.Now())
 	}
-}
-
-func copyOwner(to, from *tablestate.State) {
-	to.Owner, to.FormerOwners, to.Claim = from.Owner, from.FormerOwners, from.Claim
-	to.CreatedMillis, to.Copy = from.CreatedMillis, from.Copy
 }
 
 // needLoads makes all parts wait for a load. One server, which may be empty, has a step under way whose result tells the

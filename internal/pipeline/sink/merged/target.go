@@ -115,7 +115,7 @@ func (g *Target) Inspect(ctx context.Context, name replica.Name) (exists bool, f
 		p = part{Revision: 1, State: tablestate.State{Mode: s.Mode}}
 		fallthrough
 	case !isOurs:
-		copyOwner(&p.State, &s.State)
+		p.State.Ownership = s.Ownership
 	}
 
 	found.Revision = p.Revision

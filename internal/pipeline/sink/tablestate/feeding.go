@@ -1,8 +1,6 @@
 package tablestate
 
 import (
-	"fmt"
-
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
@@ -35,12 +33,13 @@ func (s *State) StartFeeding(isIntact bool) { s.Feed = Feed{IsOn: true, IsIntact
 
 // FailRebuild notes that the target has refused the new definition of a table that is fed.
 func (s *State) FailRebuild(cause error) {
-	s.IsRejected, s.Cause, s.Rows = true, fmt.Sprintf("%.1000s", cause), 0
+	s.reject(cause)
+	s.Rows = 0
 }
 
 // CancelRebuild lets an intact table go on as if it had never needed a load.
 func (s *State) CancelRebuild() {
 	s.EndLoad()
 	s.Staged, s.LeftOut = nil, LeftOut{Live: s.LeftOut.Live}
-	s.NeedsLoad, s.IsRejected = false, false
+	s.Resync.withdraw()
 }

@@ -3,6 +3,8 @@ package tablestate
 import (
 	"cmp"
 	"fmt"
+
+	"github.com/penstockio/penstock/connect-api/replica"
 )
 
 // GapMark is in the column with RoleUnavailable of a truncation before which a history lacks changes.
@@ -18,12 +20,39 @@ type Gap struct {
 // IsUnmarked reports whether there is a gap for which no load has begun.
 func (g Gap) IsUnmarked() bool { return g.Cause != "" && g.UntilMillis == 0 }
 
-// AddGap adds a gap, or extends the one whose load has not ended.
-func (s *State) AddGap(cause string) {
-	if s.Gap == (Gap{}) {
-		s.Gap = Gap{Cause: fmt.Sprintf("%.500s", cmp.Or(cause, "the source has not sent them")), FromMillis: s.ChangeMillis}
+// Gaps says which changes a table with past rows lacks.
+type Gaps struct {
+	// SkipsChanges is true if the table was adopted with its past rows, and takes no changes until its next load.
+	SkipsChanges bool `json:"gap,omitempty"`
+
+	Gap          Gap   `json:"missing,omitzero"`
+	ChangeMillis int64 `json:"change_ms,omitempty"` // a time up to which the table has all changes
+}
+
+// SkipChanges makes an adopted table, which has the changes up to a time, take no others until its next load.
+func (g *Gaps) SkipChanges(untilMillis int64) { g.SkipsChanges, g.ChangeMillis = true, untilMillis }
+
+// resumeChanges is called when a load or a comparison begins, from whose time on the table gets all changes.
+func (g *Gaps) resumeChanges(mode string, millis int64) {
+	g.SkipsChanges = false
+	if mode != replica.Mirror {
+		g.ChangeMillis = millis
 	}
-	s.Gap.UntilMillis = 0
+}
+
+// closeGap forgets the gap at the end of the load that has marked it.
+func (g *Gaps) closeGap() {
+	if !g.Gap.IsUnmarked() {
+		g.Gap = Gap{}
+	}
+}
+
+// AddGap adds a gap, or extends the one whose load has not ended.
+func (g *Gaps) AddGap(cause string) {
+	if g.Gap == (Gap{}) {
+		g.Gap = Gap{Cause: fmt.Sprintf("%.500s", cmp.Or(cause, "the source has not sent them")), FromMillis: g.ChangeMillis}
+	}
+	g.Gap.UntilMillis = 0
 }
 
 // CauseAdopted is the cause of the gap that an adopted table has.

@@ -15,6 +15,18 @@ const (
 	RaceTime = 10 * time.Minute
 )
 
+// Ownership says whose a table is.
+type Ownership struct {
+	Owner        string   `json:"owner"`
+	FormerOwners []string `json:"former_owners,omitempty"` // from which it was adopted
+	Claim        Claim    `json:"claim,omitzero"`          // with which the owner has created or taken it
+
+	// CreatedMillis is when a pipeline with a claim has created the table. See [sink.catalog.mayTake].
+	CreatedMillis int64 `json:"created_ms,omitempty"`
+
+	Copy CopyState `json:"copy,omitempty"` // see sink/copies.go
+}
+
 // Claim is a [streamformat.Claim] to one table. The zero value stands for an owner that has none.
 type Claim struct {
 	streamformat.Claim

@@ -1,7 +1,6 @@
 package tablestate
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -9,13 +8,12 @@ import (
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/load"
-	"github.com/penstockio/penstock/internal/pipeline/sink/errclass"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
 // This file converts a stored state to and from that of the state machine (package follow), and adds to each of its transitions
-// what only a replica stores. No other file changes the phase of a state. The callers run the steps of the target, and store the
+// what only a replica stores. A transition calls those of the parts that it concerns. The callers run the steps of the target, and store the
 // state with those.
 
 // Phase returns where the table stands in its loads.
@@ -56,17 +54,9 @@ func (s *State) Progress() follow.State {
 
 // setProgress stores the result of a transition, apart from NeedsLoad.
 func (s *State) setProgress(p follow.State) {
-	s.Generation, s.Position, s.IsDropped, s.IsLoading = p.Generation, p.Position, p.IsDropped, p.Phase >= follow.Replaying
+	s.Position, s.IsDropped = p.Position, p.IsDropped
+	s.enterPhase(p)
 	s.IsComparing, s.MayCompare = p.IsComparing, false
-	if p.Phase != follow.Copying && p.Phase != follow.Replaying {
-		s.Load = nil
-		return
-	}
-
-	s.Load = cmp.Or(s.Load, &RangeLoad{})
-	s.EditLoad(func(l *RangeLoad) {
-		l.Round, l.Start, l.From, l.End = p.Round.Number, p.Round.Start, p.Round.From, p.Round.End
-	})
 }
 
 // HasLoad reports whether a load has begun and has not ended.
@@ -119,17 +109,14 @@ func (s *State) Loaded() (_ *shapes.Shape, isStaged bool) {
 
 // BeginLoad forgets the last load, for the one that the record at the state's offset begins.
 func (s *State) BeginLoad(r *streamformat.Record) {
-	if !s.NeedsLoad || s.IsRejected {
-		s.Cause = r.Reason
-	}
 	s.Load, s.Scopes = nil, Scopes{HasValidDates: r.SendsOriginals}
 	s.LeftOut = LeftOut{Live: s.LeftOut.Live}
 	s.setProgress(s.Progress().BeginLoad(s.Offset, r))
-	s.Rows, s.ExpectedRows, s.ExpectedBytes, s.MovedTo = 0, r.ExpectedRows, r.ExpectedBytes, ""
-	s.MayOverlap, s.NeedsLoad, s.IsRejected, s.IsSwapRefused, s.SkipsChanges = false, false, false, false, false
-	if s.Mode != replica.Mirror {
-		s.ChangeMillis = r.Millis
-	}
+
+	s.Loading.begin(r)
+	s.Resync.begin(r.Reason)
+	s.resumeChanges(s.Mode, r.Millis)
+	s.MovedTo = ""
 }
 
 // BeginCopy begins a load in ranges at the mark with an offset. An old table that was current goes on taking the changes.
@@ -166,7 +153,8 @@ func (s *State) BeginReplay(offset int64, mark *streamformat.RangeMark) {
 	}
 	s.setProgress(s.Progress().BeginReplay(offset))
 	l := s.Load // setProgress has made a new copy, which may be changed
-	l.WasOutdated, s.NeedsLoad, s.IsRejected = s.NeedsLoad, false, false
+	l.WasOutdated = s.NeedsLoad
+	s.Resync.withdraw()
 
 	s.LastID = max(s.LastID, l.LastID)
 
@@ -198,7 +186,8 @@ func (s *State) RefuseSwap(cause error) {
 
 // PostponeSwap moves the table to the phase AwaitingSwap. The cause is empty if the sink itself holds the swap back.
 func (s *State) PostponeSwap(cause string) {
-	s.Load, s.IsLoading, s.IsSwapRefused, s.Cause = nil, true, true, cause
+	s.awaitSwap()
+	s.Cause = cause
 }
 
 // ForgetRanges drops the load of a table that takes ranges. Writers may have stored rows that were not published, so
@@ -232,51 +221,21 @@ func (s *State) AbandonRanges(cause string) (isRewound bool) {
 func (s *State) NeedLoad(cause string) {
 	s.Feed.IsIntact = false
 	s.setProgress(s.Progress().NeedLoad())
-	if !s.NeedsLoad {
-		s.NeedsLoad, s.Cause = true, cause
-	}
-}
-
-// NeedResync is like NeedLoad for a table that is sound, and only lacks what its source has not sent. A comparison will do for it.
-func (s *State) NeedResync(cause string) {
-	mayCompare := s.IsSound()
-	s.NeedLoad(cause)
-	s.MayCompare = mayCompare
-}
-
-// IsSound reports whether a comparison can make the table equal to its source, as far as its past goes.
-func (s *State) IsSound() bool {
-	return s.MayCompare || s.HasLoaded && !s.HasLoad() && !s.NeedsLoad
-}
-
-// BeginComparison lets the table take the changes after a mark, with a shape in the epoch of that mark.
-func (s *State) BeginComparison(r *streamformat.Record, live *shapes.Shape) {
-	if !s.NeedsLoad || s.Cause == "" {
-		s.Cause = r.Reason
-	}
-	s.Live, s.Staged, s.Scopes, s.Hidden = live, nil, Scopes{}, r.Hidden
-
-	// The left-out rows need not be remembered. The comparison finds them missing, unless the source has deleted them.
-	s.LeftOut = LeftOut{}
-	s.Feed, s.FieldIDs = Feed{}, ""
-	s.setProgress(s.Progress().BeginComparison(r))
-	s.Rows, s.ExpectedRows, s.MovedTo = 0, r.ExpectedRows, ""
-	s.HasLoaded, s.NeedsLoad, s.SkipsChanges = true, false, false
-	if s.Mode != replica.Mirror {
-		s.ChangeMillis = r.Millis
-	}
+	s.Resync.request(cause)
 }
 
 // EndLoad notes that a load has ended, and with it any gap that it has marked.
 func (s *State) EndLoad() {
 	s.setProgress(s.Progress().EndLoad())
-	s.HasLoaded, s.IsAdopting, s.Cause, s.WhyLoaded = true, false, "", ""
-	s.FailedLoads, s.IsSwapRefused, s.IsHalfChanged, s.Feed = 0, false, false, Feed{}
+
+	s.Loading.end()
+	s.Resync.end()
+	s.Comparison.end()
+	s.closeGap()
+	s.Feed = Feed{}
+
 	if s.Stale != nil {
 		s.Cause = "some of its partitions or shards have changed during its load"
-	}
-	if !s.Gap.IsUnmarked() {
-		s.Gap = Gap{}
 	}
 }
 
@@ -286,19 +245,20 @@ func (s *State) SkipLoad(r *streamformat.Record) {
 	s.EndLoad()
 }
 
-// maxFailedLoads is how many loads in a row the target may spoil before the table shows as failed.
-const maxFailedLoads = 3
+// KeepRows declines the load that a record begins, and lets the table go on with the rows that it has.
+func (s *State) KeepRows(r *streamformat.Record) {
+	s.DeclineLoad(r)
+	s.Resync.withdraw()
+	s.Staged, s.Gap = nil, Gap{}
+	s.EndLoad()
+}
 
 // FailLoad makes a table wait for a load after an error of its target. isSpoiled says that the error has ended a load.
 func (s *State) FailLoad(cause error, isSpoiled bool) {
-	if isSpoiled {
-		s.FailedLoads++
-	}
 	mayCompare := s.IsSound() && errors.Is(cause, replica.ErrMayLackChanges)
-	s.NeedsLoad = false
-	s.NeedLoad(fmt.Sprintf("%.1000s", cause))
+	s.NeedLoad("")
+	s.Resync.fail(cause, isSpoiled)
 	s.MayCompare = mayCompare
-	s.IsRejected = !errclass.Is(cause, errclass.NeedsLoad) || s.FailedLoads >= maxFailedLoads
 }
 
 // IsHeld reports whether the swap waits for the second step of a copy or for a commit of the way back, and was not refused.

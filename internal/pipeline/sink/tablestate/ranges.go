@@ -63,10 +63,3 @@ func (s RangeSet) With(numbers []int64) RangeSet {
 	}
 	return s
 }
-
-// EditLoad replaces the load by a changed copy.
-func (s *State) EditLoad(edit func(*RangeLoad)) {
-	l := *s.Load
-	edit(&l)
-	s.Load = &l
-}

@@ -8,17 +8,12 @@ import (
 )
 
 // State is what is stored with a table (I1). Its shapes are never changed, so a copy is independent.
+//
+// The embedded types share one JSON object. The package comment says what each is for.
 type State struct {
-	Version      int      `json:"version"`
-	Owner        string   `json:"owner"`
-	FormerOwners []string `json:"former_owners,omitempty"` // from which it was adopted
-	Claim        Claim    `json:"claim,omitzero"`          // with which the owner has created or taken it
-	Mode         string   `json:"mode"`
-
-	// CreatedMillis is when a pipeline with a claim has created the table. See [sink.catalog.mayTake].
-	CreatedMillis int64 `json:"created_ms,omitempty"`
-
-	Copy CopyState `json:"copy,omitempty"` // see copies.go
+	Version int `json:"version"`
+	Ownership
+	Mode string `json:"mode"`
 
 	IsPrepared bool   `json:"prepared,omitempty"` // see Table.IsPrepared
 	IsWayBack  bool   `json:"fallback,omitempty"` // see Table.IsFallback
@@ -40,7 +35,7 @@ type State struct {
 	// CheckedKeys is the position up to which no insert has met another row with its key, see repeatedkeys.go.
 	CheckedKeys streamformat.Position `json:"checked_keys,omitzero"`
 
-	Trace // see restores.go
+	Trace
 
 	Live   *shapes.Shape `json:"live,omitempty"`   // nil while an adopted table still has its former columns
 	Staged *shapes.Shape `json:"staged,omitempty"` // of the staging table
@@ -56,39 +51,10 @@ type State struct {
 
 	Clock Clock `json:"clock,omitzero"`
 
-	// The members from here to IsSwapRefused are those of the state machine in phases.go.
-	Generation   int64 `json:"generation,omitempty"`
-	IsLoading    bool  `json:"loading,omitempty"`
-	MayOverlap   bool  `json:"may_overlap,omitempty"` // the table may have rows of the blocks that follow
-	HasLoaded    bool  `json:"loaded,omitempty"`      // a load has ended
-	Rows         int64 `json:"rows,omitempty"`
-	ExpectedRows int64 `json:"expected_rows,omitempty"`
-
-	// IsHalfChanged says that a step without atomic DDL has begun, so the table may have other columns than Live. A load clears it.
-	IsHalfChanged bool `json:"half_changed,omitempty"`
-
-	ExpectedBytes int64 `json:"-"` // of the load that has just begun
-
-	Load *RangeLoad `json:"load,omitempty"` // nil unless a load in ranges is under way. IsLoading is set only in its replay
-
-	// NeedsLoad says that the table lacks rows or changes. Unless it takes ranges, it waits for a load.
-	NeedsLoad  bool   `json:"needs_load,omitempty"`
-	IsRejected bool   `json:"rejected,omitempty"` // that is because a row could not be written
-	Cause      string `json:"cause,omitempty"`    // of the load that is needed or running
-
-	FailedLoads   int  `json:"failed_loads,omitempty"` // that the target has spoiled in a row
-	IsSwapRefused bool `json:"swap_refused,omitempty"` // see lateswap.go; it only counts with IsLoading
-
-	// These are for resyncs by comparison.
-	IsComparing bool   `json:"comparing,omitempty"`
-	MayCompare  bool   `json:"may_compare,omitempty"` // a comparison would meet the need for a load
-	WhyLoaded   string `json:"why_loaded,omitempty"`  // why it would not, for users
-	Hidden      string `json:"hidden,omitempty"`      // the streamformat.Header.Hidden that all its rows obey
-
-	// IsAdopting says that a prepared table has begun with a comparison, and that neither that nor a load has ended yet.
-	IsAdopting bool `json:"adopting,omitempty"`
-
-	Scopes // see scopes.go
+	Loading
+	Resync
+	Comparison
+	Scopes
 
 	LeftOut LeftOut `json:"left_out,omitzero"`
 
@@ -96,12 +62,7 @@ type State struct {
 	Feed     Feed   `json:"feed,omitzero"`
 	FieldIDs string `json:"field_ids,omitempty"` // the streamformat.Header.FieldIDs of Live
 
-	// SkipsChanges is true if the table was adopted with its past rows, and takes no changes until its next load.
-	SkipsChanges bool `json:"gap,omitempty"`
-
-	// These are for the modes with past rows, see gaps.go. ChangeMillis is a time up to which the table has all changes.
-	Gap          Gap   `json:"missing,omitzero"`
-	ChangeMillis int64 `json:"change_ms,omitempty"`
+	Gaps
 
 	// IsJoining says that a target which keeps transactions whole writes the table on its own, until it has caught up with the others.
 	IsJoining bool `json:"joining,omitempty"`
@@ -112,12 +73,7 @@ type State struct {
 	// IsOnlyCopy is that of the last record's definition. See onlycopy.go.
 	IsOnlyCopy bool `json:"-"`
 
-	IsDropped bool   `json:"dropped,omitempty"`
-	MovedTo   string `json:"moved_to,omitempty"`
-
-	// These are for renames.go. NamedAt is the position at which the table has got its name, or has kept it despite a rename.
-	NamedAt    streamformat.Position `json:"named_at,omitzero"`
-	LeftTopics []LeftTopic           `json:"left_topics,omitempty"` // the oldest is first
+	Naming
 }
 
 // Base has the [streamformat.Header.BaseEpoch] of an epoch.
