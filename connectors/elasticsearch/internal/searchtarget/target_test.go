@@ -421,7 +421,7 @@ func TestStoredStateOfVersion1IsReadAndFences(t *testing.T) {
 
 	f.revision = 7
 	must(t, f.write(replica.Upsert, []any{"1"}))
-	if got := string(ask(t, "GET", "/penstock_replica.states/_source/fenced", "")); got != strings.Replace(stored, "7", "8", 1) {
+	if got := string(ask(t, "GET", "/penstock_replica.states/_source/fenced", "")); got != `{"version":2,"revision":8,"state":{"a":1}}` {
 		t.Errorf("the stored state is %s", got)
 	}
 }
