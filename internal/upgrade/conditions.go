@@ -56,7 +56,7 @@ var knownTexts = []knownText{
 // ConditionFromText reads version 1 of a condition in the status topic, which has only a message. It returns the condition with
 // the code, the subject and the remedy that today's connectors report, so that they can replace and resolve it.
 //
-// The patterns match what c583956e and 3875fe76 have stored. They never see a message of today, and do not change with those.
+// The patterns match what 3875fe76 has stored. They never see a message of today, and do not change with those.
 func ConditionFromText(text string, severity connectapi.Severity) connectapi.Condition {
 	c := connectapi.Condition{Code: conditionid.Unclassified, Severity: severity, Message: text}
 	for _, known := range knownTexts {

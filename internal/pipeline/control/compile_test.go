@@ -106,7 +106,8 @@ func TestAFileBecomesASourceAndSinks(t *testing.T) {
 		"lake": {
 			"name": "shop.lake", "connector.class": "folder", "key.converter": byteConverter, "value.converter": byteConverter,
 			"folder": "/var/lake", "tasks.max": "2", "topics.regex": `shop\.id1\.table\..*`, "replica.enabled": "true",
-			"replica.owner": "shop/id1/lake", "replica.target": "lake", "replica.mode": "history", "replica.tables": "a,b",
+			"replica.hiding": `{"id":"","rules":[{"match":"orders","mask":{"email":"hash"}}]}`,
+			"replica.owner":  "shop/id1/lake", "replica.target": "lake", "replica.mode": "history", "replica.tables": "a,b",
 			"replica.adopt": "*", "replica.schema.changes": "pause", "replica.approved": "x",
 		},
 	}
