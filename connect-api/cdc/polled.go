@@ -5,7 +5,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
 
-// Engine returns the pipeline engine, for package tablesource/polling. The result is no part of the API, and may change.
+// Engine returns the pipeline engine, for package internal/pipeline/polling. The result is no part of the API, and may change.
 func (r *Replicator) Engine() *source.Engine { return r.engine }
 
 // CompiledRules is like [Replicator.Engine] for the rules of a source of table streams.

@@ -18,7 +18,7 @@ import (
 	"github.com/penstockio/penstock/internal/settingname"
 )
 
-// These are the codes of the conditions about a table stream, besides those of package tablestream.
+// These are the codes of the conditions about a table stream.
 const (
 	CodeTablePaused      = source.CodeTablePaused      // no rows of a table are sent until a user has done something
 	CodeTableFailed      = source.CodeTableFailed      // a table can't be read, and is tried again with exponential backoff

@@ -207,7 +207,7 @@ type Definition struct {
 	// definition, and its columns and key may never come about, so a replica keeps those that it has.
 	IsProvisional bool `json:"provisional,omitempty"`
 
-	// Dialect is that of a source that sends originals. It is only set in the sessions of package tablescan.
+	// Dialect is that of a source that sends originals. It is only set while a table is verified or repaired.
 	Dialect string `json:"dialect,omitempty"`
 
 	row, key *connectapi.Schema

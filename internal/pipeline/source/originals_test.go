@@ -52,7 +52,7 @@ func TestAnEventGetsNoStandInAsItsKey(t *testing.T) {
 	w := &ChangeWriter{}
 
 	for name, err := range map[string]error{
-		"an insert": w.mirrorChange(table, &sourcedb.Change{After: standIn}, false, true),
+		"an insert": w.mirrorChange(table, &sourcedb.Change{Table: &sourcedb.Table{}, After: standIn}, false, true),
 		"a delete":  w.mirrorChange(table, &sourcedb.Change{Before: standIn, IsBeforePartial: true}, true, false),
 	} {
 		if err == nil || !strings.Contains(err.Error(), "column k of its key") {

@@ -40,7 +40,7 @@ func (e *Engine) OpenScanner() connectapi.Scanner {
 	return s
 }
 
-// scanSession serves the requests of package tablescan. It reaches the engine's state only through requests.
+// scanSession serves the requests of package calls. It reaches the engine's state only through requests.
 type scanSession struct {
 	calls.Router
 	engine *Engine

@@ -16,7 +16,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/tablelimit"
 )
 
-// These are the codes of the conditions about a table stream, besides those of package tablestream.
+// These are the codes of the conditions about a table stream, besides those of package streamformat.
 const (
 	CodeTablePaused = "table-paused" // no rows of a table are sent until a user has done something
 	CodeTableFailed = "table-failed" // a table can't be read, and is tried again with exponential backoff

@@ -19,7 +19,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
-// target is the simplest sink that relies on the guarantees of package tablestream. It loses nothing, and it appends the rows of
+// target is the simplest sink that relies on the guarantees of package streamformat. It loses nothing, and it appends the rows of
 // loads without looking at their keys, so a row that the source sends twice is there twice.
 type target struct {
 	t    *testing.T

@@ -1,6 +1,6 @@
 // Package comparisons declares the requests with which a worker resyncs tables by comparing them. They go to the task of a source.
 //
-// All but [List], [NoteFailure] and [End] need a session that has opened the table, as package tablescan does. They fail with
+// All but [List], [NoteFailure] and [End] need a session that has opened the table, as package reads does. They fail with
 // tablescan.ErrChanged if the comparison has ended.
 package comparisons
 
