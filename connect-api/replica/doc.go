@@ -1,6 +1,6 @@
 // Package replica declares what the target of a pipeline implements. Package tabletarget has a smaller interface.
 //
-// A sink embeds [Config], implements [Target], and passes both to package replicasink, which runs the engine. The engine decides
+// A sink embeds [Config], implements [Target], and returns the task of [Open] if replica.enabled is set. The engine decides
 // everything that is the same for all targets: names, schema evolution, loads, repeated records, the columns of the modes, and rows
 // without a key. A target only carries out the steps. Package replicatest tests a target.
 //

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
 )
@@ -63,7 +62,7 @@ func TestRowsOfAFormerKeyExpireOnlyWithTheResyncThatHasReplacedThem(t *testing.T
 			t.Helper()
 			stream := erasures.Stream{Topic: "a", Name: replica.Name{Table: "a"}}
 			request := erasures.Expiry{Stream: stream, BeforeMillis: before.UnixMilli()}
-			found, err := erasures.Expire.Call(t.Context(), replicasink.NewSession(p.config, m), request)
+			found, err := erasures.Expire.Call(t.Context(), replica.NewSession(p.config, m), request)
 			if got := eventsOf(m.read(t, "a")); err != nil || got != want {
 				t.Errorf("the history has %s, want %s; the expiry gives %+v and %v", got, want, found, err)
 			}

@@ -9,7 +9,7 @@ import (
 )
 
 // Loader is a [Target] whose tables can be loaded by many writers at once, in any number of processes. Its sink declares
-// [connectapi.Capabilities.LoadsRanges], and offers replicasink.NewSession.
+// [connectapi.Capabilities.LoadsRanges], and offers NewSession.
 //
 // A Loader must allow calls for different tables at the same time. A slow step of one table, such as a Swap, then goes on in the
 // background while the other tables keep streaming. During a resync, Write and Alter are also called for the table itself, while

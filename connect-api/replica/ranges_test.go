@@ -12,7 +12,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
@@ -99,7 +98,7 @@ func (p *pipeline) restart() {
 		must(p.t, p.task.Close(p.t.Context()))
 	}
 
-	task, err := replicasink.Open(p.t.Context(), p, p.config, p.target)
+	task, err := replica.Open(p.t.Context(), p, p.config, p.target)
 	must(p.t, err)
 	p.task, p.next = task, maps.Clone(p.committed)
 
@@ -158,7 +157,7 @@ func (p *pipeline) beginLoad(topic string, generation int64) {
 
 // writeRange writes and publishes the only range of a load, which has one row.
 func (p *pipeline) writeRange(topic string, generation, id int64) {
-	ctx, c := p.t.Context(), load.WriterClient{Session: replicasink.NewSession(p.config, p.target)}
+	ctx, c := p.t.Context(), load.WriterClient{Session: replica.NewSession(p.config, p.target)}
 	must(p.t, c.Open(ctx, load.Destination{Topic: topic, Name: replica.Name{Table: topic}, Generation: generation}))
 	must(p.t, c.Add(ctx, 0, connectapi.AppendInt(nil, id)))
 	_, err := c.EndRange(ctx, load.RangeEnd{})

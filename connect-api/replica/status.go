@@ -41,7 +41,7 @@ const (
 	WriteRateMetric    = "replica_store_writes_per_minute"
 )
 
-// Metrics returns the metrics that a task from replicasink.Open reports, for connectapi.Info.
+// Metrics returns the metrics that a task from Open reports, for connectapi.Info.
 func Metrics() []connectapi.Metric {
 	return []connectapi.Metric{
 		{Name: RowsMetric, Counter: true, Help: "Rows that were written to replicas."},

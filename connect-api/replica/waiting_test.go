@@ -13,7 +13,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/connect-api/replica/replicatest"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
@@ -219,7 +218,7 @@ func TestARangeThatIsRepeatedInPartLosesNoRowOfAHistory(t *testing.T) {
 		p.mark("a", 1, streamformat.RangeMark{Step: streamformat.StepResume, Task: 5})
 
 		// The restarted source hands the range out again, and its first row is another one by now.
-		writer := load.WriterClient{Session: replicasink.NewSession(p.config, p.target)}
+		writer := load.WriterClient{Session: replica.NewSession(p.config, p.target)}
 		to := load.Destination{Topic: "a", Name: replica.Name{Table: "a"}, Generation: 1, Task: 5}
 		if err := writer.Open(t.Context(), to); err == nil {
 			t.Error("a writer begins before the sink knows which ranges are published")

@@ -15,7 +15,6 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/columns"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/internal/test/loadtest"
 	"github.com/penstockio/penstock/internal/wait"
 )
@@ -79,7 +78,7 @@ func (s *runningSink) Restart() {
 func (s *runningSink) run(ctx context.Context) {
 	next := maps.Clone(s.committed)
 	s.seeks = connectapi.Offsets{}
-	task, err := replicasink.Open(ctx, s, s.cfg, s.target)
+	task, err := replica.Open(ctx, s, s.cfg, s.target)
 	if err == nil {
 		defer task.Close(context.Background())
 	}
@@ -133,7 +132,7 @@ func (s *runningSink) Append(topic string, record []byte) error {
 }
 
 func (s *runningSink) OpenWriter() connectapi.Scanner {
-	return replicasink.NewSession(s.cfg, vectorLoader{s.target})
+	return replica.NewSession(s.cfg, vectorLoader{s.target})
 }
 
 func (s *runningSink) Read(table string) (rows []loadtest.Row) {

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
+	_ "github.com/penstockio/penstock/internal/pipeline/sink" // for replica.Open; see package sinkhook
 	"github.com/penstockio/penstock/internal/plugin/connectpb"
 )
 

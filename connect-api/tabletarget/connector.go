@@ -9,7 +9,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
+	"github.com/penstockio/penstock/internal/pipeline/sink"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 
@@ -132,7 +132,7 @@ func (o opener[Config]) task(ctx context.Context, raw connectapi.RawConfig, host
 	if err != nil {
 		return nil, err
 	}
-	return replicasink.Open(ctx, host, cfg, target)
+	return sink.Open(ctx, host, cfg, target)
 }
 
 func (o opener[Config]) session(ctx context.Context, raw connectapi.RawConfig) (connectapi.Scanner, error) {
@@ -140,5 +140,5 @@ func (o opener[Config]) session(ctx context.Context, raw connectapi.RawConfig) (
 	if err != nil {
 		return nil, err
 	}
-	return replicasink.NewSession(cfg, target), nil
+	return sink.NewSession(cfg, target), nil
 }

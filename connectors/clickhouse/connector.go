@@ -8,7 +8,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/clickhouse/internal/clickhousetarget"
 	"github.com/penstockio/penstock/connectors/clickhouse/internal/server"
@@ -100,7 +99,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 	}
 	if cfg.IsEnabled {
 		layouts, _ := replica.NewLayouts(cfg.Layouts, clickhousetarget.CanUse) // newClient has checked them
-		return replicasink.Open(ctx, host, cfg.Config, clickhousetarget.New(client, layouts))
+		return replica.Open(ctx, host, cfg.Config, clickhousetarget.New(client, layouts))
 	}
 
 	names, _ := parsePairs("topic2TableMap", cfg.TableNames) // newClient has checked it
@@ -123,5 +122,5 @@ func openScanner(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 		return nil, err
 	}
 	layouts, _ := replica.NewLayouts(cfg.Layouts, clickhousetarget.CanUse) // newClient has checked them
-	return replicasink.NewSession(cfg.Config, clickhousetarget.New(client, layouts)), nil
+	return replica.NewSession(cfg.Config, clickhousetarget.New(client, layouts)), nil
 }

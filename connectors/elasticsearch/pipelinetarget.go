@@ -4,7 +4,7 @@ import (
 	"context"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/config"
 	"github.com/penstockio/penstock/connectors/elasticsearch/internal/searchtarget"
 	"github.com/penstockio/penstock/connectors/internal/gctune"
@@ -32,7 +32,7 @@ func openReplicas(ctx context.Context, set *config.Settings, host connectapi.Sin
 	if err != nil {
 		return nil, err
 	}
-	return replicasink.Open(ctx, host, set.Replica(), searchtarget.New(client, targetOptions(set)))
+	return replica.Open(ctx, host, set.Replica(), searchtarget.New(client, targetOptions(set)))
 }
 
 func targetOptions(set *config.Settings) searchtarget.Options {
@@ -53,5 +53,5 @@ func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	return replicasink.NewSession(set.Replica(), searchtarget.New(client, targetOptions(set))), nil
+	return replica.NewSession(set.Replica(), searchtarget.New(client, targetOptions(set))), nil
 }

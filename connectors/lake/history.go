@@ -7,7 +7,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/connectors/lake/internal/cloud"
 	"github.com/penstockio/penstock/connectors/lake/internal/config"
 	"github.com/penstockio/penstock/connectors/lake/internal/history"
@@ -80,7 +79,7 @@ func openHistory(ctx context.Context, cfg Config, host connectapi.SinkContext) (
 	if err != nil {
 		return nil, err
 	}
-	return replicasink.Open(ctx, host, cfg.Config, target)
+	return replica.Open(ctx, host, cfg.Config, target)
 }
 
 // openSession returns a session in which the worker writes the ranges of loads.
@@ -89,5 +88,5 @@ func openSession(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	return replicasink.NewSession(cfg.Config, target), nil
+	return replica.NewSession(cfg.Config, target), nil
 }

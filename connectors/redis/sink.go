@@ -10,7 +10,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 )
 
 // The values of redis.type.
@@ -88,7 +87,7 @@ var Sink = connectapi.Sink[SinkConfig]{
 		if err != nil {
 			return nil, err
 		}
-		return replicasink.NewSession(cfg.Config, newTarget(client, cfg)), nil
+		return replica.NewSession(cfg.Config, newTarget(client, cfg)), nil
 	},
 }
 
@@ -121,7 +120,7 @@ func openSink(ctx context.Context, cfg SinkConfig, host connectapi.SinkContext) 
 	}
 
 	if cfg.IsEnabled {
-		return replicasink.Open(ctx, host, cfg.Config, newTarget(client, cfg))
+		return replica.Open(ctx, host, cfg.Config, newTarget(client, cfg))
 	}
 	return openWriter(ctx, cfg, host, client)
 }

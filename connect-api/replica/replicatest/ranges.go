@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/columns"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/load/columnmessage"
+	"github.com/penstockio/penstock/internal/pipeline/sink"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
@@ -294,7 +294,7 @@ func (c *copiers) advance(a *attempt) {
 
 func (c *copiers) session() load.WriterClient {
 	if len(c.idle) == 0 {
-		return load.WriterClient{Session: replicasink.NewSession(c.config(), c.system.Open(c.t))}
+		return load.WriterClient{Session: sink.NewSession(c.config(), c.system.Open(c.t))}
 	}
 	client := c.idle[0]
 	c.idle = c.idle[1:]

@@ -13,9 +13,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/sink"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
@@ -99,7 +99,7 @@ func (w *worker) open() {
 		w.source.commits = &commitLog{next: streamformat.Commit{Number: 1}}
 	}
 
-	task, err := replicasink.Open(w.t.Context(), w, w.config(), w.withFaults(target))
+	task, err := sink.Open(w.t.Context(), w, w.config(), w.withFaults(target))
 	must(w.t, err)
 	w.task, w.next = task, maps.Clone(w.committed)
 	clear(w.seeks)

@@ -14,7 +14,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/connectors/internal/dial"
 	"github.com/penstockio/penstock/connectors/mongodb/internal/server"
 )
@@ -105,7 +104,7 @@ var Sink = connectapi.Sink[Config]{
 		if err != nil {
 			return nil, err
 		}
-		return replicasink.NewSession(cfg.Config, &target{connection: conn}), nil
+		return replica.NewSession(cfg.Config, &target{connection: conn}), nil
 	},
 }
 
@@ -140,7 +139,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 	}
 
 	if cfg.IsEnabled {
-		return replicasink.Open(ctx, host, cfg.Config, &target{connection: conn})
+		return replica.Open(ctx, host, cfg.Config, &target{connection: conn})
 	}
 	return openWriter(ctx, cfg, host, conn)
 }

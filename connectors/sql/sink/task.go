@@ -7,7 +7,7 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/internal/shards"
 	"github.com/penstockio/penstock/connectors/sql/internal/batches"
@@ -72,7 +72,7 @@ func open(ctx context.Context, cfg Config, host connectapi.SinkContext) (connect
 		if err != nil {
 			return nil, err
 		}
-		return replicasink.Open(ctx, host, cfg.replicaConfig, target.ForTask())
+		return replica.Open(ctx, host, cfg.replicaConfig, target.ForTask())
 	}
 
 	_, sinkTask, err := openTask(ctx, cfg, host)

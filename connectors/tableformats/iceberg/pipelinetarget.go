@@ -8,7 +8,7 @@ import (
 	icebergtable "github.com/apache/iceberg-go/table"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
+	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connectors/internal/gctune"
 	"github.com/penstockio/penstock/connectors/tableformats/internal/housekeeping"
 	"github.com/penstockio/penstock/connectors/tableformats/internal/icebergtarget"
@@ -25,7 +25,7 @@ func openReplicas(ctx context.Context, s *settings.Settings, catalog *tables.Cat
 	properties[icebergtable.MaxSnapshotAgeMsKey] = "3600000" // each commit writes the list of all snapshots, and commits are frequent
 	maps.Copy(properties, settings.WithPrefix(s.Raw, "iceberg.tables.auto-create-props."))
 
-	return replicasink.Open(ctx, host, s.ReplicaConfig, icebergtarget.New(catalog, icebergtarget.Options{
+	return replica.Open(ctx, host, s.ReplicaConfig, icebergtarget.New(catalog, icebergtarget.Options{
 		Namespace:   s.Namespace,
 		Properties:  properties,
 		LowersNames: s.LowersNames,
@@ -52,5 +52,5 @@ func openScanner(ctx context.Context, cfg Config) (connectapi.Scanner, error) {
 		return nil, err
 	}
 	options := icebergtarget.Options{Namespace: s.Namespace, LowersNames: s.LowersNames, Layouts: s.TableLayouts}
-	return replicasink.NewSession(s.ReplicaConfig, icebergtarget.New(catalog, options)), nil
+	return replica.NewSession(s.ReplicaConfig, icebergtarget.New(catalog, options)), nil
 }

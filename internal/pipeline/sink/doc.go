@@ -1,4 +1,4 @@
-// Package sink is the sink's half of the engine. It applies table streams to a [replica.Target], for package replicasink.
+// Package sink is the sink's half of the engine. It applies table streams to a [replica.Target], for [replica.Open].
 //
 // # The way of a record
 //

@@ -16,14 +16,14 @@ const module = "github.com/penstockio/penstock/"
 // allowed lists, for each folder, the folders of ours that its packages may import besides packages of the same
 // folder. The longest matching prefix decides.
 var allowed = map[string][]string{
-	"connect-api":     {"internal/plugin"},
+	"connect-api":     {"internal/pipeline/sink", "internal/plugin"},
 	"internal/plugin": {"connect-api"},
 	"internal/access": {},
 	"broker":          {"internal/access"},
 	"rest/api":        {"internal/access"},
 	"connectors": {
 		"connect-api", "connectors/internal/relational", "connectors/internal/sshlogin", "connectors/internal/dial",
-		"connectors/internal/awsiam", "internal/plugin/host", "internal/pipeline/polling",
+		"connectors/internal/awsiam", "internal/plugin/host", "internal/pipeline/polling", "internal/pipeline/sink/abilities",
 		"internal/pipeline/topicreader/topictables",
 	},
 	"runtime": {
@@ -163,7 +163,7 @@ var sdkBelowEngines = []string{
 // sdkAboveEngines lists the packages of the SDK that are built on an engine, by that engine.
 var sdkAboveEngines = map[string][]string{
 	"internal/pipeline/source": {"connect-api/cdc", "connect-api/tablesource"},
-	"internal/pipeline/sink":   {"connect-api/replica/replicasink", "connect-api/replica/replicatest", "connect-api/tabletarget"},
+	"internal/pipeline/sink":   {"connect-api/serve", "connect-api/replica/replicatest", "connect-api/tabletarget"},
 }
 
 // outside lists folders that belong to no layer and may import anything.

@@ -7,7 +7,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/connect-api/tablestream"
 	"github.com/penstockio/penstock/connectors/sql/internal/batches"
 	"github.com/penstockio/penstock/connectors/sql/internal/sqldb"
@@ -118,9 +117,9 @@ func OpenSession(cfg Config) (connectapi.Scanner, error) {
 		return nil, err
 	}
 	if target.AddsRows() {
-		return replicasink.NewSession(cfg.Replica, newAppender(target, sessionTarget{target})), nil
+		return replica.NewSession(cfg.Replica, newAppender(target, sessionTarget{target})), nil
 	}
-	return replicasink.NewSession(cfg.Replica, sessionTarget{target}), nil
+	return replica.NewSession(cfg.Replica, sessionTarget{target}), nil
 }
 
 // Validate checks a configuration against its database, and changes nothing there.

@@ -17,7 +17,6 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/replica"
-	"github.com/penstockio/penstock/connect-api/replica/replicasink"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connectors/internal/buckets"
 	"github.com/penstockio/penstock/connectors/internal/filestore"
@@ -112,7 +111,7 @@ func Sink[C any](info connectapi.Info, optionsOf func(C) (Options, error)) conne
 				return nil, err
 			}
 			gctune.ForScannedHeap()
-			return replicasink.NewSession(o.ReplicaConfig, &Replicas{Warehouse: w, Layouts: o.Layouts}), nil
+			return replica.NewSession(o.ReplicaConfig, &Replicas{Warehouse: w, Layouts: o.Layouts}), nil
 		},
 	}
 }
@@ -245,7 +244,7 @@ func (o Options) openTask(ctx context.Context, w *logtables.Warehouse, host conn
 	gctune.ForScannedHeap()
 	if o.IsEnabled {
 		target := &Replicas{Warehouse: w, BatchBytes: int(o.BufferBytes), Linger: o.Interval, Layouts: o.Layouts}
-		return replicasink.Open(ctx, host, o.ReplicaConfig, target)
+		return replica.Open(ctx, host, o.ReplicaConfig, target)
 	}
 
 	return table.OpenTarget(ctx, host, newTopics(w, o), table.TargetOptions{
