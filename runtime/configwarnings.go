@@ -101,7 +101,7 @@ func (r *Runner) configFindings(
 	return findings, true
 }
 
-// validatedProcesses has what plugin processes have found in their last validation. A spare process runs its connector a moment
+// validatedProcesses has what plugin processes have found in their last validation. A warm process runs its connector a moment
 // after it has validated the configuration. To ask it again would repeat all its logins and queries while the tasks start.
 type validatedProcesses struct {
 	last sync.Map // of *host.Process to validated

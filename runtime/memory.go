@@ -72,8 +72,8 @@ func (e *environment) launchPlugin(
 	ctx context.Context, class *plugins.ConnectorClass, cfg map[string]string, log *slog.Logger,
 ) (*host.Process, error) {
 	owner := OwnerOf(cfg).User
-	if owner == "" { // a spare process has none of the limits of a tenant
-		if process := e.plugins.TakeSpare(class, log); process != nil {
+	if owner == "" { // a warm process has none of the limits of a tenant
+		if process := e.plugins.TakeWarm(class, log); process != nil {
 			return process, nil
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/penstockio/penstock/runtime/providers"
 )
 
-// OpenScanner begins a session in which a table is read by the source task that runs here. See package calls/reads.
+// OpenScanner begins a session in which a table is read by the source task that runs here. See package requests/reads.
 func (r *Runner) OpenScanner(ctx context.Context) (connectapi.Scanner, error) {
 	process, _ := ask(r, func() pluginProcess { return r.process })
 	if process.running == nil {
@@ -98,7 +98,7 @@ func (e *environment) StartSinkReader(ctx context.Context, connector string, cfg
 	return &SinkReader{process: process, class: class.Name, config: resolved, origin: origin}, nil
 }
 
-// OpenScanner begins a session in which one table is read. See package calls/reads.
+// OpenScanner begins a session in which one table is read. See package requests/reads.
 func (s *SinkReader) OpenScanner(ctx context.Context) (connectapi.Scanner, error) {
 	scanner, err := s.process.OpenScanner(ctx, s.class, s.config.Values)
 	if err != nil {

@@ -12,9 +12,9 @@ func TestAReleasedReaderLeavesItsProcessToTheNextCallerUnlessItIsATenants(t *tes
 	t.Parallel()
 	r := newTestRuntime(t)
 	r.plugins = registryWith(t, "internal/plugin/testplugin")
-	r.plugins.KeepSpares()
+	r.plugins.KeepWarm()
 
-	for owner, wantsSpare := range map[string]bool{"": true, "ada": false} {
+	for owner, wantsWarm := range map[string]bool{"": true, "ada": false} {
 		cfg := map[string]string{"name": "numbers", connectorClassKey: "numbers", OwnerKey: owner}
 		reader, err := r.StartSinkReader(t.Context(), "numbers", cfg)
 		if err != nil {
@@ -24,9 +24,9 @@ func TestAReleasedReaderLeavesItsProcessToTheNextCallerUnlessItIsATenants(t *tes
 
 		reader.Release()
 
-		spare := r.plugins.TakeSpare(class, slog.Default())
-		if (spare == reader.process) != wantsSpare || reader.HasEnded() == wantsSpare {
-			t.Errorf("with the owner %q, the process is a spare: %t; it has ended: %t", owner, spare != nil, reader.HasEnded())
+		warm := r.plugins.TakeWarm(class, slog.Default())
+		if (warm == reader.process) != wantsWarm || reader.HasEnded() == wantsWarm {
+			t.Errorf("with the owner %q, the process is kept warm: %t; it has ended: %t", owner, warm != nil, reader.HasEnded())
 		}
 		reader.Stop()
 	}

@@ -10,8 +10,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/access"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/plans"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/pipeline/topicreader"
@@ -129,7 +129,7 @@ func (e *environment) OpenTopicPlanner(connector string, config map[string]strin
 	}
 	cfg.Log = slog.New(slog.DiscardHandler)
 
-	router := calls.Router{}
+	router := requests.Router{}
 	plans.OfSource.Handle(router, func(ctx context.Context, r plans.Request) (plans.Source, error) {
 		plan, err := topicreader.Plan(ctx, cfg, r.Plan.Records)
 		if err != nil {

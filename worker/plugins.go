@@ -36,7 +36,7 @@ func newPlugins(cfg Config, opts Options) (*Plugins, error) {
 	registry.SetProgramDir(opts.ProgramDir)
 	if opts.StartsOnlyNeededPlugins {
 		registry.DescribeOnDemand()
-		registry.KeepSpares()
+		registry.KeepWarm()
 	}
 
 	p := &Plugins{registry: registry}

@@ -112,7 +112,7 @@ func (b tenantsBench) measureLag() error {
 		lags = append(lags, lag.Seconds())
 	}
 
-	fmt.Printf("  %-28s %6.2f s, at most %.2f s\n", "a change of a resting table", stats.Median(lags), slices.Max(lags))
+	fmt.Printf("  %-28s %6.2f s, at most %.2f s\n", "a change of an idle table", stats.Median(lags), slices.Max(lags))
 	return nil
 }
 

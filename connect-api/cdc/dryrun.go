@@ -8,8 +8,8 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/sourcedb"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/plans"
 	"github.com/penstockio/penstock/internal/pipeline/source"
 )
 
@@ -27,7 +27,7 @@ type OpenPlanner func(ctx context.Context, host connectapi.SourceContext) (*Driv
 // WithPlans returns a session for [connectapi.Source.OpenScanner] that answers [plans.OfSource], and passes on other requests.
 // session is nil if the source has no other one.
 func WithPlans(session connectapi.Scanner, open OpenPlanner) connectapi.Scanner {
-	router := calls.Router{}
+	router := requests.Router{}
 	plans.OfSource.Handle(router, func(ctx context.Context, r plans.Request) (plans.Source, error) {
 		plan, err := open.run(ctx, &r.Plan)
 		if err != nil {

@@ -9,9 +9,9 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
-	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/plans"
+	"github.com/penstockio/penstock/internal/pipeline/requests/reads"
 	"github.com/penstockio/penstock/internal/pipeline/spec/eventspec"
 )
 
@@ -56,7 +56,7 @@ var Sink = connectapi.Sink[Config]{
 	},
 	OpenScanner: func(_ context.Context, cfg Config) (connectapi.Scanner, error) {
 		spec, err := eventspec.Parse(cfg.Spec)
-		router := calls.Router{calls.Reads: reads.Handler(refuseReads).Serve}
+		router := requests.Router{requests.Reads: reads.Handler(refuseReads).Serve}
 		plans.OfTarget.Handle(router, planner{spec, cfg.Tables}.plan)
 		return router, err
 	},

@@ -3,7 +3,7 @@ package postgres
 import (
 	"context"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/requests/plans"
 )
 
 var _, _ plans.Pinger = (*task)(nil), (*polledSession)(nil)

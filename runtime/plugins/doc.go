@@ -5,7 +5,7 @@
 // The folders are scanned every second, and when somebody looks for a class, so plugins can be added while the worker
 // runs. Several files may have the same class in different versions (version.go). A checksum file beside a plugin is
 // verified at every start. The files that somebody waits for are described first, and in a command that runs one pipeline
-// only those are (demand.go). Such a command also uses the process that has described a file for its connector (spares.go).
+// only those are (demand.go). Such a command also uses the process that has described a file for its connector (warmprocesses.go).
 //
 // Each jar or folder of jars in java.plugin.path counts as a plugin, too. The Java host describes and runs it (java.go).
 //

@@ -78,9 +78,9 @@ type Registry struct {
 	isOnDemand bool                     // only needed files are described; see demand.go
 	demands    map[string]chan struct{} // by the name of a plugin
 
-	spareTime   time.Duration // how long a spare process waits for a caller; 0: none is kept. See spares.go
-	spares      []*spare      // that nobody has taken yet
-	spareKeeper sync.WaitGroup
+	warmTime   time.Duration  // how long a warm process waits for a caller; 0: none is kept. See warmprocesses.go
+	warm       []*warmProcess // that nobody has taken yet
+	warmKeeper sync.WaitGroup
 
 	leaseTimeout time.Duration // see SetLease
 	checkLease   func() error
@@ -124,7 +124,7 @@ func (r *Registry) allDirs() []string {
 	return append(slices.Clip(r.dirs), r.programDir)
 }
 
-// Close stops describing files, stops the spare processes, and removes the folder for sockets. All other processes must have been
+// Close stops describing files, stops the warm processes, and removes the folder for sockets. All other processes must have been
 // stopped.
 func (r *Registry) Close() error {
 	r.mu.Lock()
@@ -133,7 +133,7 @@ func (r *Registry) Close() error {
 
 	r.cancel()
 	r.describing.Wait()
-	r.spareKeeper.Wait()
+	r.warmKeeper.Wait()
 	return os.RemoveAll(r.sockets)
 }
 

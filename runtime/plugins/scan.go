@@ -226,7 +226,7 @@ func (r *Registry) describeIfNeeded(path string, state fileState) {
 
 // describe starts a plugin, asks which connector classes it has, and releases it. The argument has no description yet.
 func (r *Registry) describe(ctx context.Context, plugin ConnectorClass) ([]*ConnectorClass, error) {
-	isUseful := r.isUsefulAsSpare(plugin)
+	isUseful := r.isWorthKeepingWarm(plugin)
 	process, err := r.Start(ctx, &plugin, r.log.With("plugin", filepath.Base(plugin.Path)))
 	if err != nil {
 		return nil, err

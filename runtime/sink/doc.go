@@ -10,7 +10,7 @@
 //   - commitLoop (commit.go) lets the plugin flush, and commits its durable offsets.
 //   - discoverTopics (discovery.go) follows the topics that match topics.regex, or waits for named ones to appear.
 //   - measureLag (lag.go) measures how many records the group has yet to commit.
-//   - restQuietTopics (resting.go) leaves the topics without new records out of the fetches.
+//   - pauseIdleTopics (idletopics.go) leaves the topics without new records out of the fetches.
 //   - closeStreamWithin (stop.go) begins when reading ends, and cuts the task off if it takes too long to drain.
 //   - The consumer's own goroutine calls the functions in rebalance.go when partitions come and go.
 //

@@ -140,7 +140,7 @@ func (t *Task) removePartitions(ctx context.Context, removed map[string][]int32,
 	t.partitions.remove(list)
 	for _, tp := range list {
 		t.cfg.Metrics.forgetLag(tp)
-		t.resting.wake(tp.Topic) // so that it no longer counts as resting
+		t.idle.wake(tp.Topic) // so that it no longer counts as idle
 	}
 
 	revoked, err := t.revocations.send(func() error { return notify(list) })

@@ -100,7 +100,7 @@ type Task struct {
 	resetPolicy resetPolicy
 	partitions  partitions
 	held        heldRecords
-	resting     restingTopics
+	idle        idleTopics
 	watcher     topicwatch.Watcher // nil unless the task reads the bundled broker
 
 	// work outlives the context of Run, so that a stopped task can drain. Its cause is why the task has ended:
@@ -245,7 +245,7 @@ func (t *Task) Run(ctx context.Context) (err error) {
 	goroutines.Go(func() { t.commitLoop(reading) })
 	goroutines.Go(func() { t.discoverTopics(reading) })
 	goroutines.Go(func() { t.watchCluster(reading) })
-	goroutines.Go(func() { t.restQuietTopics(reading) })
+	goroutines.Go(func() { t.pauseIdleTopics(reading) })
 	goroutines.Go(func() { t.measureLag(reading) })
 	goroutines.Go(func() {
 		<-reading.Done()

@@ -3,7 +3,7 @@ package columntypes
 import (
 	"fmt"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/requests/plans"
 )
 
 // Widen returns the digits that hold some numbers and a further one. It ignores a text that is no finite number.

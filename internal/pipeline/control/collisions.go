@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/requests/plans"
 	"github.com/penstockio/penstock/rest/api"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
 )
 
 // Op is what a [Request] asks for.
@@ -81,7 +81,7 @@ var ErrNoResponse = errors.New("the plugin has failed, or can't copy whole datab
 // Serve responds to a message.
 func (h Handler) Serve(ctx context.Context, message []byte) ([]byte, error) {
 	var request Request
-	if err := calls.DecodeRequest(message, &request); err != nil {
+	if err := requests.DecodeRequest(message, &request); err != nil {
 		return nil, err
 	}
 
@@ -95,7 +95,7 @@ func (h Handler) Serve(ctx context.Context, message []byte) ([]byte, error) {
 // Remote returns the handler that passes requests to a session. hide removes secrets from the plugin's errors.
 func Remote(session connectapi.Scanner, hide func(error) error) Handler {
 	return func(ctx context.Context, request Request) (response Response, _ error) {
-		message, _ := calls.EncodeRequest(calls.Objects, request) // texts and numbers always can be
+		message, _ := requests.EncodeRequest(requests.Objects, request) // texts and numbers always can be
 		message, err := session.Scan(ctx, message, func([]byte) error { return errors.New("it has sent rows") })
 		if err == nil {
 			err = json.Unmarshal(message, &response)
@@ -116,5 +116,5 @@ func Remote(session connectapi.Scanner, hide func(error) error) Handler {
 
 // WithHandler returns a session that passes the requests of this package to a handler, and all others to a session.
 func WithHandler(session connectapi.Scanner, h Handler) connectapi.Scanner {
-	return calls.Router{calls.Objects: calls.WithoutRows(h.Serve)}.Before(session)
+	return requests.Router{requests.Objects: requests.WithoutRows(h.Serve)}.Before(session)
 }

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
+	"github.com/penstockio/penstock/internal/pipeline/requests/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
-// magic begins each message. The messages share their sessions with the other requests of package calls.
+// magic begins each message. The messages share their sessions with the other requests of package requests.
 const magic = loadmagic.Prefix
 
 // op is what a message asks for or carries.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
+	"github.com/penstockio/penstock/internal/pipeline/requests/comparisons"
 )
 
 type fullSchemaTarget struct{ replica.SchemaReconciler }

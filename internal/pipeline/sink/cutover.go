@@ -9,9 +9,9 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/replica"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
@@ -52,7 +52,7 @@ func (s *scanSession) openCutover(ctx context.Context) (_ replica.CutoverTarget,
 	return finisher, own, err
 }
 
-func (s *scanSession) validate(ctx context.Context, _ calls.None) (result cutovers.Gaps, _ error) {
+func (s *scanSession) validate(ctx context.Context, _ requests.None) (result cutovers.Gaps, _ error) {
 	finisher, own, err := s.openCutover(ctx)
 	if err == nil {
 		result.Gaps, err = finisher.Validate(ctx, own.Current)
@@ -60,7 +60,7 @@ func (s *scanSession) validate(ctx context.Context, _ calls.None) (result cutove
 	return result, err
 }
 
-func (s *scanSession) setSequences(ctx context.Context, r cutovers.Sequences) (none calls.None, _ error) {
+func (s *scanSession) setSequences(ctx context.Context, r cutovers.Sequences) (none requests.None, _ error) {
 	finisher, own, err := s.openCutover(ctx)
 	if err != nil {
 		return none, err
@@ -69,7 +69,7 @@ func (s *scanSession) setSequences(ctx context.Context, r cutovers.Sequences) (n
 	return none, finisher.SetSequences(ctx, own.Current, r.Sequences)
 }
 
-func (s *scanSession) addDeferred(ctx context.Context, _ calls.None) (result cutovers.Gaps, _ error) {
+func (s *scanSession) addDeferred(ctx context.Context, _ requests.None) (result cutovers.Gaps, _ error) {
 	finisher, own, err := s.openCutover(ctx)
 	if err != nil {
 		return result, err
@@ -83,7 +83,7 @@ func (s *scanSession) addDeferred(ctx context.Context, _ calls.None) (result cut
 	return result, err
 }
 
-func (s *scanSession) handOver(ctx context.Context, _ calls.None) (none calls.None, _ error) {
+func (s *scanSession) handOver(ctx context.Context, _ requests.None) (none requests.None, _ error) {
 	finisher, own, err := s.openCutover(ctx)
 	if err != nil {
 		return none, err

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
 	"github.com/penstockio/penstock/internal/pipeline/namestyle"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/erasures"
 	"github.com/penstockio/penstock/internal/pipeline/sink/erasure"
 )
 
@@ -87,7 +87,7 @@ func (s *scanSession) surveyKeys(ctx context.Context, place erasures.Place) (res
 	return result, err
 }
 
-func (s *scanSession) forgetKeys(ctx context.Context, place erasures.Place) (none calls.None, _ error) {
+func (s *scanSession) forgetKeys(ctx context.Context, place erasures.Place) (none requests.None, _ error) {
 	// Nothing can be erased in a target that can't be read. surveyKeys tells the user so.
 	if s.target.Scanner == nil {
 		return none, nil

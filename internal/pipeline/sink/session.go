@@ -11,13 +11,13 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
-	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
-	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/follow"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/requests/plans"
+	"github.com/penstockio/penstock/internal/pipeline/requests/reads"
 	"github.com/penstockio/penstock/internal/pipeline/sink/abilities"
 	"github.com/penstockio/penstock/internal/pipeline/sink/rowbuffer"
 	"github.com/penstockio/penstock/internal/pipeline/sink/tablestate"
@@ -30,10 +30,10 @@ func NewSession(cfg replica.Config, target replica.Target) connectapi.Scanner {
 	s := newParts(cfg, abilities.Of(target)).newSession()
 	s.messages.Writer = &s.ranges
 
-	s.router = calls.Router{
-		calls.Reads:   reads.Handler(s.handle).Serve,
-		calls.Loads:   calls.WithoutRows(s.messages.Scan),
-		calls.Objects: calls.WithoutRows(dbobjects.Handler(s.handleObjects).Serve),
+	s.router = requests.Router{
+		requests.Reads:   reads.Handler(s.handle).Serve,
+		requests.Loads:   requests.WithoutRows(s.messages.Scan),
+		requests.Objects: requests.WithoutRows(dbobjects.Handler(s.handleObjects).Serve),
 	}
 	plans.OfTarget.Handle(s.router, func(ctx context.Context, r plans.Request) (result plans.Target, err error) {
 		result.Replicas, err = s.planner.plan(ctx, &r.Plan)
@@ -56,7 +56,7 @@ type scanSession struct {
 	*setup
 	catalog *catalog
 
-	router   calls.Router
+	router   requests.Router
 	planner  planner
 	ranges   rangeSession
 	messages load.WriterSession

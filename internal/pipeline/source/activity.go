@@ -5,12 +5,12 @@ import (
 	"hash/fnv"
 
 	"github.com/penstockio/penstock/connect-api/sourcedb"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/cutovers"
 )
 
 // readActivity handles [cutovers.ReadActivity].
-func (s *scanSession) readActivity(ctx context.Context, _ calls.None) (cutovers.Activity, error) {
+func (s *scanSession) readActivity(ctx context.Context, _ requests.None) (cutovers.Activity, error) {
 	e := s.engine
 
 	// Open transactions come first, so that one which commits meanwhile is seen by the second step.

@@ -8,9 +8,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
-	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/comparisons"
+	"github.com/penstockio/penstock/internal/pipeline/requests/reads"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
@@ -61,7 +61,7 @@ func (s *tableStream) noteWholeRow(c *streamformat.Change) {
 }
 
 // listComparisons fails during an outage, so that the worker makes no attempts that would fail too.
-func (s *scanSession) listComparisons(context.Context, calls.None) (comparisons.Comparisons, error) {
+func (s *scanSession) listComparisons(context.Context, requests.None) (comparisons.Comparisons, error) {
 	all := s.engine.scheduler.Comparisons.List()
 	if outage := s.engine.requests.outage.Load(); outage != nil {
 		return comparisons.Comparisons{}, *outage
@@ -71,7 +71,7 @@ func (s *scanSession) listComparisons(context.Context, calls.None) (comparisons.
 
 var errNoTable = errors.New("the session has no table")
 
-func (s *scanSession) watchSettled(ctx context.Context, _ calls.None) (none calls.None, err error) {
+func (s *scanSession) watchSettled(ctx context.Context, _ requests.None) (none requests.None, err error) {
 	if s.definition == nil {
 		return none, errNoTable
 	}
@@ -194,25 +194,25 @@ func (s *scanSession) repairOnce(ctx context.Context, r comparisons.Keys, keys [
 	})
 }
 
-func (s *scanSession) noteCompared(ctx context.Context, c comparisons.Comparison) (calls.None, error) {
-	return onStream(ctx, s, atOnce, func(context.Context, Log, *tableStream) (none calls.None, _ error) {
+func (s *scanSession) noteCompared(ctx context.Context, c comparisons.Comparison) (requests.None, error) {
+	return onStream(ctx, s, atOnce, func(context.Context, Log, *tableStream) (none requests.None, _ error) {
 		s.engine.scheduler.Comparisons.NoteProgress(c.Generation, c.Progress)
 		return none, s.checkCompared(c.Generation)
 	})
 }
 
-func (s *scanSession) noteComparisonFailure(ctx context.Context, f comparisons.Failure) (calls.None, error) {
+func (s *scanSession) noteComparisonFailure(ctx context.Context, f comparisons.Failure) (requests.None, error) {
 	e := s.engine
-	return onTask(ctx, e, atOnce, func(context.Context, Log) (none calls.None, _ error) {
+	return onTask(ctx, e, atOnce, func(context.Context, Log) (none requests.None, _ error) {
 		e.scheduler.Comparisons.NoteFailure(f)
 		e.Statuses.noteOutdated()
 		return none, nil
 	})
 }
 
-func (s *scanSession) endComparison(ctx context.Context, o comparisons.Outcome) (calls.None, error) {
+func (s *scanSession) endComparison(ctx context.Context, o comparisons.Outcome) (requests.None, error) {
 	e := s.engine
-	return onTask(ctx, e, atOnce, func(ctx context.Context, log Log) (none calls.None, _ error) {
+	return onTask(ctx, e, atOnce, func(ctx context.Context, log Log) (none requests.None, _ error) {
 		loader, hasRanges := e.loads.loader.(*RangeLoader)
 		if !hasRanges {
 			return none, nil

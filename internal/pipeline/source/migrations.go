@@ -10,9 +10,9 @@ import (
 
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/migrations"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/migrations"
 )
 
 // An online migration replaces a table by a copy that should have the same rows, but the log can't prove that. So the table
@@ -110,7 +110,7 @@ func (st *StatusTable) showMigrations(held map[string]int64) {
 }
 
 // listMigrated handles [migrations.List].
-func (s *scanSession) listMigrated(ctx context.Context, _ calls.None) (migrations.Tables, error) {
+func (s *scanSession) listMigrated(ctx context.Context, _ requests.None) (migrations.Tables, error) {
 	e := s.engine
 	return onTask(ctx, e, atOnce, func(context.Context, Log) (list migrations.Tables, _ error) {
 		for _, stream := range e.streams.unverified() {
@@ -122,9 +122,9 @@ func (s *scanSession) listMigrated(ctx context.Context, _ calls.None) (migration
 }
 
 // endMigrated handles [migrations.End].
-func (s *scanSession) endMigrated(ctx context.Context, o migrations.Outcome) (calls.None, error) {
+func (s *scanSession) endMigrated(ctx context.Context, o migrations.Outcome) (requests.None, error) {
 	e := s.engine
-	return onTask(ctx, e, atOnce, func(ctx context.Context, _ Log) (none calls.None, _ error) {
+	return onTask(ctx, e, atOnce, func(ctx context.Context, _ Log) (none requests.None, _ error) {
 		stream := e.streams.byTopic[o.Topic]
 		if stream == nil {
 			return none, nil

@@ -3,7 +3,7 @@ package source
 import (
 	"context"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls/tags"
+	"github.com/penstockio/penstock/internal/pipeline/requests/tags"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 

@@ -13,13 +13,13 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
-	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
-	"github.com/penstockio/penstock/internal/pipeline/calls/migrations"
-	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
-	"github.com/penstockio/penstock/internal/pipeline/calls/tags"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/requests/erasures"
+	"github.com/penstockio/penstock/internal/pipeline/requests/migrations"
+	"github.com/penstockio/penstock/internal/pipeline/requests/reads"
+	"github.com/penstockio/penstock/internal/pipeline/requests/tags"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/source/tableread"
@@ -29,7 +29,7 @@ import (
 // OpenScanner returns a session in which the worker verifies and repairs tables, and leases ranges.
 func (e *Engine) OpenScanner() connectapi.Scanner {
 	s := &scanSession{engine: e}
-	s.Router = calls.Router{calls.Reads: reads.Handler(s.handle).Serve, calls.Loads: calls.WithoutRows(e.loads.loader.Serve)}
+	s.Router = requests.Router{requests.Reads: reads.Handler(s.handle).Serve, requests.Loads: requests.WithoutRows(e.loads.loader.Serve)}
 	cutovers.ReadActivity.Handle(s.Router, s.readActivity)
 	cutovers.ReadSequences.Handle(s.Router, s.readSequences)
 	tags.SendMoment.Handle(s.Router, s.sendMoment)
@@ -40,9 +40,9 @@ func (e *Engine) OpenScanner() connectapi.Scanner {
 	return s
 }
 
-// scanSession serves the requests of package calls. It reaches the engine's state only through requests.
+// scanSession serves the requests of package requests. It reaches the engine's state only through requests.
 type scanSession struct {
-	calls.Router
+	requests.Router
 	engine *Engine
 
 	openTable

@@ -14,8 +14,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
@@ -359,7 +359,7 @@ func encodeWithinLimit(s *tablestream.Structure) []byte {
 }
 
 // readSequences handles [cutovers.ReadSequences].
-func (s *scanSession) readSequences(ctx context.Context, _ calls.None) (cutovers.Sequences, error) {
+func (s *scanSession) readSequences(ctx context.Context, _ requests.None) (cutovers.Sequences, error) {
 	e := s.engine
 	if e.Structures == nil {
 		return cutovers.Sequences{}, nil

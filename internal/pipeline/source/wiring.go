@@ -3,8 +3,8 @@ package source
 import (
 	"time"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/requests/cutovers"
 	"github.com/penstockio/penstock/internal/wait"
 )
 

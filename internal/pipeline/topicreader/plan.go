@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/requests/plans"
 	"github.com/penstockio/penstock/internal/pipeline/spec/topicspec"
 )
 

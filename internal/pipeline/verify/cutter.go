@@ -9,7 +9,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
+	"github.com/penstockio/penstock/internal/pipeline/requests/reads"
 )
 
 // The numbers between the lowest and the highest key are divided into lanes of equal width, and the lanes take turns at giving

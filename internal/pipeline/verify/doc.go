@@ -1,5 +1,5 @@
 // Package verify compares the tables of a pipeline's targets with those of its source while writes go on, and repairs them. It
-// runs on the worker that runs the source's task, and reads both sides through their plugins (package calls/reads).
+// runs on the worker that runs the source's task, and reads both sides through their plugins (package requests/reads).
 //
 //   - table.go opens a table on both sides, and waits for barriers.
 //   - cutter.go divides a table into ranges, and scan.go reads both sides of those with several readers.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls/migrations"
 	"github.com/penstockio/penstock/internal/pipeline/control"
+	"github.com/penstockio/penstock/internal/pipeline/requests/migrations"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 )

@@ -11,10 +11,10 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/comparisons"
 	"github.com/penstockio/penstock/internal/plugin/host"
 )
 
@@ -242,7 +242,7 @@ func (r *resyncing) closeScan() {
 // any more.
 func (r *resyncing) runRounds(ctx context.Context, each func(context.Context, *scannedRange, unsettled) error) error {
 	for {
-		if _, err := comparisons.Watch.Call(ctx, r.Source.Scanner, calls.None{}); err != nil {
+		if _, err := comparisons.Watch.Call(ctx, r.Source.Scanner, requests.None{}); err != nil {
 			return inSource(err)
 		}
 		if err := r.awaitCheck(ctx); err != nil {

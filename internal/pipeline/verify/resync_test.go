@@ -13,12 +13,12 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
-	"github.com/penstockio/penstock/internal/pipeline/calls/migrations"
-	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/comparisons"
+	"github.com/penstockio/penstock/internal/pipeline/requests/migrations"
+	"github.com/penstockio/penstock/internal/pipeline/requests/reads"
 )
 
 // compared is a fake whose table is resynced by a comparison.
@@ -75,10 +75,10 @@ func (c *compared) Observe() (control.Flow, <-chan struct{}) {
 
 func (c *compared) OpenSource(ctx context.Context) (connectapi.Scanner, error) {
 	reads, err := c.fake.OpenSource(ctx)
-	router, watchFrom := calls.Router{}, 0
+	router, watchFrom := requests.Router{}, 0
 	isSettled := func(key tablescan.Tuple) bool { return slices.Contains(c.changes[watchFrom:], string(key.Texts()[0])) }
 
-	handleLocked(c, router, comparisons.Watch, func(calls.None) (none calls.None, _ error) {
+	handleLocked(c, router, comparisons.Watch, func(requests.None) (none requests.None, _ error) {
 		watchFrom, c.watches = len(c.changes), c.watches+1
 		return none, nil
 	})
@@ -99,7 +99,7 @@ func (c *compared) OpenSource(ctx context.Context) (connectapi.Scanner, error) {
 	handleLocked(c, router, comparisons.Repair, func(r comparisons.Keys) (comparisons.Indexes, error) {
 		return c.repair(r, isSettled), nil
 	})
-	handleLocked(c, router, comparisons.Note, func(noted comparisons.Comparison) (none calls.None, _ error) {
+	handleLocked(c, router, comparisons.Note, func(noted comparisons.Comparison) (none requests.None, _ error) {
 		if c.notes = append(c.notes, noted.Progress); len(c.notes) == c.notesToAKill {
 			return none, errKilled
 		}
@@ -109,7 +109,7 @@ func (c *compared) OpenSource(ctx context.Context) (connectapi.Scanner, error) {
 	return router.Before(reads), err
 }
 
-func handleLocked[Args, Result any](c *compared, r calls.Router, m calls.Method[Args, Result], do func(Args) (Result, error)) {
+func handleLocked[Args, Result any](c *compared, r requests.Router, m requests.Method[Args, Result], do func(Args) (Result, error)) {
 	m.Handle(r, func(_ context.Context, args Args) (Result, error) {
 		c.mu.Lock()
 		defer c.mu.Unlock()

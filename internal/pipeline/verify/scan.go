@@ -11,7 +11,7 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
+	"github.com/penstockio/penstock/internal/pipeline/requests/reads"
 )
 
 // scanOptions say how a table is read.

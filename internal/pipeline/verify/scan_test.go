@@ -16,9 +16,9 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
-	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/comparisons"
+	"github.com/penstockio/penstock/internal/pipeline/requests/reads"
 	"github.com/penstockio/penstock/rest/api"
 )
 
@@ -235,7 +235,7 @@ type slowSession struct {
 
 func (s slowSession) Scan(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
 	var r reads.Request
-	if calls.DecodeRequest(request, &r) == nil && r.Op == reads.OpDigests {
+	if requests.DecodeRequest(request, &r) == nil && r.Op == reads.OpDigests {
 		if !s.connect(r.RowsPerSecond) {
 			return nil, connectapi.NotConnectedError(errors.New("too many connections"))
 		}

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
+	"github.com/penstockio/penstock/internal/pipeline/requests/reads"
 )
 
 // The digests give their suspects in the order of hashes. A lookup of such keys would read another page of the source for each

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
+	"github.com/penstockio/penstock/internal/pipeline/requests/reads"
 )
 
 // rangeWithMissingRows returns a range whose target has none of the source's rows, and the keys of those in ascending order.

@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/verify"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
@@ -144,7 +144,7 @@ func (c *comparer) withSource(ctx context.Context, use func(connectapi.Scanner) 
 // list returns the comparisons of the target, with the smallest tables first.
 func (c *comparer) list(ctx context.Context) (all []comparisons.Comparison, _ error) {
 	err := c.withSource(ctx, func(session connectapi.Scanner) error {
-		list, err := comparisons.List.Call(ctx, session, calls.None{})
+		list, err := comparisons.List.Call(ctx, session, requests.None{})
 		all = slices.DeleteFunc(list.All, func(one comparisons.Comparison) bool { return one.Target != c.target })
 		return err
 	})

@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/control"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/comparisons"
 	"github.com/penstockio/penstock/internal/pipeline/verify"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/worker/topics"
@@ -37,12 +37,12 @@ func (u *unreadable) Scan(context.Context, []byte, func([]byte) error) ([]byte, 
 }
 
 func (u *unreadable) OpenSource(context.Context) (connectapi.Scanner, error) {
-	router := calls.Router{}
-	comparisons.NoteFailure.Handle(router, func(_ context.Context, f comparisons.Failure) (none calls.None, _ error) {
+	router := requests.Router{}
+	comparisons.NoteFailure.Handle(router, func(_ context.Context, f comparisons.Failure) (none requests.None, _ error) {
 		u.shown = append(u.shown, f.Message)
 		return none, nil
 	})
-	comparisons.End.Handle(router, func(_ context.Context, o comparisons.Outcome) (none calls.None, _ error) {
+	comparisons.End.Handle(router, func(_ context.Context, o comparisons.Outcome) (none requests.None, _ error) {
 		u.outcomes = append(u.outcomes, o)
 		return none, nil
 	})

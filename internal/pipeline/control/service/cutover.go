@@ -13,12 +13,12 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/errs"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
-	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/dbobjects"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	cutovercalls "github.com/penstockio/penstock/internal/pipeline/requests/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/requests/reads"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
@@ -241,7 +241,7 @@ func (c *cutover) prepare(ctx context.Context) error {
 		if _, err := c.pipelines.catchUp(ctx, c.pipeline); err != nil {
 			return err
 		}
-		if last, err = cutovercalls.ReadActivity.Call(ctx, source, calls.None{}); err != nil {
+		if last, err = cutovercalls.ReadActivity.Call(ctx, source, requests.None{}); err != nil {
 			return fmt.Errorf("watching the source: %w", err)
 		}
 		return nil
@@ -381,7 +381,7 @@ func addMissing(report *api.Cutover, target string, gaps []tablescan.SchemaGap) 
 }
 
 func (c *cutover) setSequences(ctx context.Context, source reads.Client) error {
-	values, err := cutovercalls.ReadSequences.Call(ctx, source, calls.None{})
+	values, err := cutovercalls.ReadSequences.Call(ctx, source, requests.None{})
 	if err != nil {
 		return fmt.Errorf("reading the sequences of the source: %w", err)
 	}
@@ -431,7 +431,7 @@ func (e *editor) finishCutover(ctx context.Context, p topics.Pipeline) error {
 		{"add_deferred", "add the last constraints", func() error { return e.addDeferred(ctx, p, &report) }},
 		{"hand_over", "drop Penstock's tables and columns", func() error {
 			return e.inEachTarget(ctx, p, report.Targets, func(t reads.Client) error {
-				_, err := cutovercalls.HandOver.Call(ctx, t, calls.None{})
+				_, err := cutovercalls.HandOver.Call(ctx, t, requests.None{})
 				return err
 			})
 		}},
@@ -507,11 +507,11 @@ func (e *editor) finishObjects(ctx context.Context, p topics.Pipeline, op dbobje
 	return nil
 }
 
-type gapsRequest = calls.Method[calls.None, cutovercalls.Gaps]
+type gapsRequest = requests.Method[requests.None, cutovercalls.Gaps]
 
 func (e *editor) askForGaps(ctx context.Context, p topics.Pipeline, target string, ask gapsRequest) (gaps []tablescan.SchemaGap, _ error) {
 	err := e.inEachTarget(ctx, p, []string{target}, func(t reads.Client) error {
-		found, err := ask.Call(ctx, t, calls.None{})
+		found, err := ask.Call(ctx, t, requests.None{})
 		gaps = found.Gaps
 		return err
 	})

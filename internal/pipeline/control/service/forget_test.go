@@ -3,7 +3,7 @@ package service
 import (
 	"testing"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
+	"github.com/penstockio/penstock/internal/pipeline/requests/erasures"
 )
 
 // reportErasure returns the unsearched places of a job that has found something in the target a, and the job's result.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/control"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/worker/topics"
 )
@@ -23,7 +23,7 @@ func (e *environment) capabilitiesOfTarget(p topics.Pipeline, target string) con
 
 // askSource makes a request to the task of a job's source.
 func askSource[Args, Result any](
-	ctx context.Context, j *job, m calls.Method[Args, Result], args Args,
+	ctx context.Context, j *job, m requests.Method[Args, Result], args Args,
 ) (none Result, _ error) {
 	session, err := j.local.OpenSource(ctx)
 	if err != nil {
@@ -36,7 +36,7 @@ func askSource[Args, Result any](
 // askTarget makes a request that can be repeated. It repeats it for some seconds, since the plugin or its server may
 // be restarting.
 func askTarget[Args, Result any](
-	ctx context.Context, j *job, target string, m calls.Method[Args, Result], args Args,
+	ctx context.Context, j *job, target string, m requests.Method[Args, Result], args Args,
 ) (Result, error) {
 	ask := func() (none Result, _ error) {
 		session, err := j.local.openSink(ctx, target)

@@ -16,13 +16,13 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/internal/errs"
 	"github.com/penstockio/penstock/internal/peer"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
-	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
 	"github.com/penstockio/penstock/internal/pipeline/control"
 	"github.com/penstockio/penstock/internal/pipeline/embedding"
 	"github.com/penstockio/penstock/internal/pipeline/load"
 	"github.com/penstockio/penstock/internal/pipeline/pipelinefile"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	cutovercalls "github.com/penstockio/penstock/internal/pipeline/requests/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/requests/erasures"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/rest/api"
 	"github.com/penstockio/penstock/runtime"
@@ -314,6 +314,6 @@ func (l *loader) ServeLoads(ctx context.Context, name string, signed peer.Signed
 }
 
 func mayComeFromPeer(message []byte) bool {
-	forSource := []calls.Name{calls.Loads, cutovercalls.ReadActivity.Name, cutovercalls.ReadSequences.Name, erasures.Locate.Name}
-	return slices.Contains(forSource, calls.NameOf(message)) || embedding.IsMessage(message) || runtime.EventConnectorOf(message) != ""
+	forSource := []requests.Name{requests.Loads, cutovercalls.ReadActivity.Name, cutovercalls.ReadSequences.Name, erasures.Locate.Name}
+	return slices.Contains(forSource, requests.NameOf(message)) || embedding.IsMessage(message) || runtime.EventConnectorOf(message) != ""
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	connectapi "github.com/penstockio/penstock/connect-api"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/migrations"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/migrations"
 	"github.com/penstockio/penstock/internal/pipeline/verify"
 	"github.com/penstockio/penstock/internal/wait"
 	"github.com/penstockio/penstock/worker/topics"
@@ -81,7 +81,7 @@ func (v *verifier) repairMigrated(ctx context.Context, p topics.Pipeline, server
 	}
 	defer func() { _ = session.Close(context.WithoutCancel(ctx)) }() // it has nothing to store
 
-	list, failure := migrations.List.Call(ctx, session, calls.None{})
+	list, failure := migrations.List.Call(ctx, session, requests.None{})
 	for _, table := range list.Tables {
 		outcome, err := verify.RepairMigrated(ctx, local, table, rateAfterMigration(p))
 		if err = cmp.Or(ctx.Err(), err); err != nil {

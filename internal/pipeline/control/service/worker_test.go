@@ -11,8 +11,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/internal/access"
 	"github.com/penstockio/penstock/internal/errs"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	cutovercalls "github.com/penstockio/penstock/internal/pipeline/calls/cutovers"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	cutovercalls "github.com/penstockio/penstock/internal/pipeline/requests/cutovers"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 	"github.com/penstockio/penstock/internal/wait"
@@ -270,7 +270,7 @@ func (h *host) WriteSignal(_ context.Context, _ settings, value []byte) error {
 }
 
 func (h *host) callSource(ctx context.Context, name string, request []byte) ([]byte, error) {
-	if asked := calls.NameOf(request); asked == cutovercalls.ReadActivity.Name || asked == cutovercalls.ReadSequences.Name {
+	if asked := requests.NameOf(request); asked == cutovercalls.ReadActivity.Name || asked == cutovercalls.ReadSequences.Name {
 		return session{h, name}.Scan(ctx, request, nil)
 	}
 	h.w.locked(func() { h.w.askedForRangesAt = time.Now() })
@@ -298,7 +298,7 @@ func (s session) Scan(_ context.Context, request []byte, _ func([]byte) error) (
 		cutovercalls.Gaps
 		cutovercalls.Sequences
 	}
-	w, name, sequences := s.host.w, calls.NameOf(request), []tablescan.Sequence{{Next: "42"}}
+	w, name, sequences := s.host.w, requests.NameOf(request), []tablescan.Sequence{{Next: "42"}}
 	w.locked(func() {
 		result.Activity.Activity, result.Gaps.Gaps, result.Sequences.Sequences = w.activity, w.gaps[s.connector], sequences
 	})
@@ -306,7 +306,7 @@ func (s session) Scan(_ context.Context, request []byte, _ func([]byte) error) (
 	switch name {
 	case cutovercalls.SetSequences.Name:
 		var set cutovercalls.Sequences
-		if err := calls.DecodeRequest(request, &set); err != nil {
+		if err := requests.DecodeRequest(request, &set); err != nil {
 			return nil, err
 		}
 		w.equal("sequences", set.Sequences, sequences)

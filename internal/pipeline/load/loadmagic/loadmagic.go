@@ -4,7 +4,7 @@ package loadmagic
 
 import "bytes"
 
-// Prefix begins each message of a load. It is the name calls.Loads, as each request begins with its name.
+// Prefix begins each message of a load. It is the name requests.Loads, as each request begins with its name.
 const Prefix = "loads\n"
 
 // Has reports whether a request is a message of a load.

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
 	"github.com/penstockio/penstock/internal/pipeline/columntypes"
+	"github.com/penstockio/penstock/internal/pipeline/requests/erasures"
 	"github.com/penstockio/penstock/internal/pipeline/sink/shapes"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
+	"github.com/penstockio/penstock/internal/pipeline/requests/reads"
 )
 
 var orders, items = sourcedb.TableID{Namespace: "shop", Name: "orders"}, sourcedb.TableID{Namespace: "shop", Name: "items"}

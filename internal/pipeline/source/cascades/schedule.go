@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/penstockio/penstock/connect-api/sourcedb"
-	"github.com/penstockio/penstock/internal/pipeline/calls/reads"
+	"github.com/penstockio/penstock/internal/pipeline/requests/reads"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
+	"github.com/penstockio/penstock/internal/pipeline/requests/erasures"
 )
 
 // shop is a memory whose column reviews.stars has a type. It counts the reviews that are read, and keeps the last documents.

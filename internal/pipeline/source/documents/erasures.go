@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls/erasures"
+	"github.com/penstockio/penstock/internal/pipeline/requests/erasures"
 )
 
 // Locate adds to a place where the documents have the rows of a table with some keys, which are given as the source

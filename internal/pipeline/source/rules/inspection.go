@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/requests/plans"
 	"github.com/penstockio/penstock/internal/pipeline/spec/streamspec"
 )
 

@@ -9,8 +9,8 @@ import (
 	connectapi "github.com/penstockio/penstock/connect-api"
 	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/table"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
-	"github.com/penstockio/penstock/internal/pipeline/calls/plans"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
+	"github.com/penstockio/penstock/internal/pipeline/requests/plans"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/joined"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
@@ -103,8 +103,8 @@ func (s *Settings) CheckDocuments(ctx context.Context, open sourcedb.OpenJoin) e
 }
 
 // NewPreviewer returns the session that shows the first documents of each kind.
-func NewPreviewer(s *Settings, open sourcedb.OpenJoin) calls.Router {
-	router := calls.Router{}
+func NewPreviewer(s *Settings, open sourcedb.OpenJoin) requests.Router {
+	router := requests.Router{}
 	plans.OfDocuments.Handle(router, func(ctx context.Context, r plans.Samples) (plans.Documents, error) {
 		return s.preview(ctx, open, r.Count)
 	})

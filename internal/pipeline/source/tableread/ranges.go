@@ -13,8 +13,8 @@ import (
 	"github.com/penstockio/penstock/connect-api/sourcedb"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
 	"github.com/penstockio/penstock/internal/pipeline/load"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
 	"github.com/penstockio/penstock/internal/pipeline/source/documents"
 	"github.com/penstockio/penstock/internal/pipeline/source/rules"
 )
@@ -69,13 +69,13 @@ func NewRangeReader(s *Settings, from RangeSource, openJoin sourcedb.OpenJoin) *
 	r := &RangeReader{settings: s, source: from, joins: JoinReader{Open: openJoin}, open: map[int]*openTables{}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.messages.Reader, r.Router = r, NewPreviewer(s, openJoin)
-	r.Router[calls.Loads] = r.serveLoad
+	r.Router[requests.Loads] = r.serveLoad
 	return r
 }
 
 // RangeReader is the [load.Reader] of all sources. It applies the rules to the rows of a [sourcedb.RangeSession].
 type RangeReader struct {
-	calls.Router
+	requests.Router
 	settings *Settings
 	source   RangeSource
 	messages load.ReaderSession

@@ -3,7 +3,7 @@ package copies
 import (
 	"errors"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
 )
 
 // These settings are for a copy into tables that exist. Only penstock copy sets them.
@@ -27,7 +27,7 @@ const CommitStep = "commit the rows"
 
 // AddRows goes to a session of a sink. It commits the rows that --upsert or --append has staged for tables that exist. It must
 // not be repeated, since an append would then add its rows twice.
-var AddRows = calls.Method[Staged, Added]{Name: "add-rows"}
+var AddRows = requests.Method[Staged, Added]{Name: "add-rows"}
 
 // Staged is what a sink must have for AddRows.
 type Staged struct {

@@ -11,7 +11,7 @@ import (
 )
 
 // From 200 tables on, the sink stops fetching quiet topics, and the source keeps what it has read of the catalog.
-func TestTablesThatHaveRestedGetTheirChanges(t *testing.T) {
+func TestIdleTablesGetTheirChanges(t *testing.T) {
 	tier.In(t, tier.Full)
 	const tables = 210
 	db := newDatabase(t, postgres)
@@ -23,8 +23,8 @@ func TestTablesThatHaveRestedGetTheirChanges(t *testing.T) {
 	p.args = append(p.args, "--log-level", "debug")
 	p.start()
 	p.awaitStreaming()
-	testenv.Eventually(t, 2*time.Minute, "all topics rest", func() bool {
-		return strings.Contains(p.output.String(), fmt.Sprint("resting=", tables))
+	testenv.Eventually(t, 2*time.Minute, "all topics are idle", func() bool {
+		return strings.Contains(p.output.String(), fmt.Sprint("idle=", tables))
 	})
 
 	db.exec("UPDATE t1 SET n = 1")

@@ -4,18 +4,18 @@ package plans
 import (
 	"time"
 
-	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
 )
 
 var (
 	// OfSource returns what the task of a source would send if it started now with some stored state.
-	OfSource = calls.Method[Request, Source]{Name: "plan"}
+	OfSource = requests.Method[Request, Source]{Name: "plan"}
 
 	// OfTarget returns what a sink would do with some tables.
-	OfTarget = calls.Method[Request, Target]{Name: "plan"}
+	OfTarget = requests.Method[Request, Target]{Name: "plan"}
 
 	// OfDocuments returns the first joined documents of each kind.
-	OfDocuments = calls.Method[Samples, Documents]{Name: "preview"}
+	OfDocuments = requests.Method[Samples, Documents]{Name: "preview"}
 )
 
 // Request describes the state from which a plan starts.

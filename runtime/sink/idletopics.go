@@ -14,26 +14,26 @@ import (
 
 // A fetch costs time for each topic in it, and most of a pipeline's thousands of tables rarely change. Kafka's fetch sessions
 // would not help, since the client still goes through all its partitions for each request. So a task with many topics on
-// the bundled broker stops fetching those that it has read to their ends. They rest until the broker reports a change.
+// the bundled broker stops fetching those that it has read to their ends. They are idle until the broker reports a change.
 
-// restInterval is how long a topic has to be quiet before it rests.
-const restInterval = 2 * time.Second
+// idleTime is how long a topic has to be quiet before it is idle.
+const idleTime = 2 * time.Second
 
-// restingTopics are the topics that a task does not fetch.
-type restingTopics struct {
+// idleTopics are the topics that a task does not fetch.
+type idleTopics struct {
 	count atomic.Int64
 
 	mu       sync.Mutex
 	woken    []string
-	hasWoken wait.Signal // nil while no topic can rest
+	hasWoken wait.Signal // nil while no topic can be idle
 
-	// These belong to restQuietTopics.
+	// These belong to pauseIdleTopics.
 	cancels   map[string]func() // of the broker's callbacks, by topic
 	positions map[string]int64  // of the other topics, at the last interval
 }
 
-// wake has a topic fetched again if it rests. It does not block.
-func (r *restingTopics) wake(topic string) {
+// wake has a topic fetched again if it is idle. It does not block.
+func (r *idleTopics) wake(topic string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
@@ -43,7 +43,7 @@ func (r *restingTopics) wake(topic string) {
 	}
 }
 
-func (r *restingTopics) takeWoken() (topics []string) {
+func (r *idleTopics) takeWoken() (topics []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
@@ -55,33 +55,33 @@ func (r *restingTopics) takeWoken() (topics []string) {
 func (t *Task) startReading(offsets connectapi.Offsets) {
 	t.partitions.start(offsets)
 	for tp := range offsets {
-		t.resting.wake(tp.Topic)
+		t.idle.wake(tp.Topic)
 	}
 }
 
 // fetchedPartitions returns about how many partitions a fetch names.
-func (t *Task) fetchedPartitions() int { return t.partitions.count() - int(t.resting.count.Load()) }
+func (t *Task) fetchedPartitions() int { return t.partitions.count() - int(t.idle.count.Load()) }
 
-// restQuietTopics pauses and resumes the fetching of topics until ctx ends.
-func (t *Task) restQuietTopics(ctx context.Context) {
+// pauseIdleTopics pauses and resumes the fetching of topics until ctx ends.
+func (t *Task) pauseIdleTopics(ctx context.Context) {
 	const pauseFactor, maxWakePause = 20, 100 * time.Millisecond
 	if t.watcher == nil {
 		return
 	}
 
-	r := &t.resting
+	r := &t.idle
 	r.mu.Lock()
 	r.hasWoken, r.cancels = wait.NewSignal(), map[string]func(){}
 	r.mu.Unlock()
 
-	tick := time.NewTicker(restInterval)
+	tick := time.NewTicker(idleTime)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
 		case <-tick.C:
 			if t.pauseQuietTopics() > 0 {
-				t.cfg.Log.Debug("quiet topics are no longer fetched", "resting", r.count.Load())
+				t.cfg.Log.Debug("quiet topics are no longer fetched", "idle", r.count.Load())
 			}
 		case <-r.hasWoken:
 			began := time.Now()
@@ -95,14 +95,14 @@ func (t *Task) restQuietTopics(ctx context.Context) {
 	}
 }
 
-// pauseQuietTopics lets the topics rest that are read to their ends, and have had no record since the last call.
+// pauseQuietTopics pauses the topics that are read to their ends, and have had no record since the last call.
 // It returns their number.
 func (t *Task) pauseQuietTopics() int {
 	if t.partitions.count() < minPacedPartitions {
 		return 0
 	}
 
-	r := &t.resting
+	r := &t.idle
 	before := r.positions
 	r.positions = t.partitions.positions(func(topic string) bool { return r.cancels[topic] == nil })
 
@@ -124,7 +124,7 @@ func (t *Task) pauseQuietTopics() int {
 }
 
 func (t *Task) resumeWokenTopics() {
-	r := &t.resting
+	r := &t.idle
 	var resumed []string
 	for _, topic := range r.takeWoken() {
 		if cancel := r.cancels[topic]; cancel != nil {

@@ -4,23 +4,23 @@ package erasures
 import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
 )
 
 // Locate goes to the task of a source. It returns [ErrRefused] for keys that can't be forgotten, such as one that the
 // source has.
-var Locate = calls.Method[Keys, Places]{Name: "locate-keys"}
+var Locate = requests.Method[Keys, Places]{Name: "locate-keys"}
 
 // These go to a session of a sink, and include the archives of their table. Each can be repeated.
 var (
 	// Survey returns what the tables still have of some rows.
-	Survey = calls.Method[Place, Findings]{Name: "survey-keys"}
+	Survey = requests.Method[Place, Findings]{Name: "survey-keys"}
 
 	// Forget removes the past of some rows.
-	Forget = calls.Method[Place, calls.None]{Name: "forget-keys"}
+	Forget = requests.Method[Place, requests.None]{Name: "forget-keys"}
 
 	// Expire removes the rows that were deleted or replaced before a time.
-	Expire = calls.Method[Expiry, Findings]{Name: "expire-rows"}
+	Expire = requests.Method[Expiry, Findings]{Name: "expire-rows"}
 )
 
 // ErrRefused is the problem of a request that the user has to correct.

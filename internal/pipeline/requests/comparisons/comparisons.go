@@ -6,7 +6,7 @@ package comparisons
 
 import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
 )
 
 // CodeComparing is the code of the condition with which a source asks its worker for comparisons.
@@ -21,30 +21,30 @@ const (
 
 var (
 	// List returns the comparisons that have begun.
-	List = calls.Method[calls.None, Comparisons]{Name: "list-comparisons"}
+	List = requests.Method[requests.None, Comparisons]{Name: "list-comparisons"}
 
 	// Watch makes the session note the keys for which the source sends a whole row or a delete from now on, and forget earlier
 	// ones. Those keys are right in the target, whatever it had before.
-	Watch = calls.Method[calls.None, calls.None]{Name: "watch-compared"}
+	Watch = requests.Method[requests.None, requests.None]{Name: "watch-compared"}
 
 	// Check sends a barrier that the comparison's target commits, after all changes that are committed by now.
-	Check = calls.Method[Barrier, Barrier]{Name: "check-compared"}
+	Check = requests.Method[Barrier, Barrier]{Name: "check-compared"}
 
 	// Settled returns those of some keys that the session's watch has noted, when the source has reached the end of its log.
-	Settled = calls.Method[Keys, Indexes]{Name: "settled-keys"}
+	Settled = requests.Method[Keys, Indexes]{Name: "settled-keys"}
 
 	// Repair sends the rows with some keys to the comparison's target alone, and deletes for the keys without a row. It leaves
 	// out the keys that the session's watch has noted, and returns those for which it could send neither.
-	Repair = calls.Method[Keys, Indexes]{Name: "repair-compared"}
+	Repair = requests.Method[Keys, Indexes]{Name: "repair-compared"}
 
 	// Note stores how far a comparison has got, after the repairs so far.
-	Note = calls.Method[Comparison, calls.None]{Name: "note-compared"}
+	Note = requests.Method[Comparison, requests.None]{Name: "note-compared"}
 
 	// NoteFailure shows in the status why an attempt has failed, until the comparison makes progress.
-	NoteFailure = calls.Method[Failure, calls.None]{Name: "note-comparison-failure"}
+	NoteFailure = requests.Method[Failure, requests.None]{Name: "note-comparison-failure"}
 
 	// End ends a comparison.
-	End = calls.Method[Outcome, calls.None]{Name: "end-comparison"}
+	End = requests.Method[Outcome, requests.None]{Name: "end-comparison"}
 )
 
 // Comparisons is the result of [List].

@@ -27,7 +27,7 @@ func (w *fakeWatcher) AfterChange(topic string, end int64, f func()) func() {
 	return func() { delete(w.callbacks, topic) }
 }
 
-func TestQuietTopicsRestUntilTheyChangeOrAreReadAgain(t *testing.T) {
+func TestQuietTopicsAreIdleUntilTheyChangeOrAreReadAgain(t *testing.T) {
 	client, err := newTestClients(t, nil).Raw("reader")
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +36,7 @@ func TestQuietTopicsRestUntilTheyChangeOrAreReadAgain(t *testing.T) {
 	watcher := &fakeWatcher{callbacks: map[string]func(){}}
 	task := &Task{client: client, watcher: watcher}
 	task.partitions.states = map[connectapi.TopicPartition]*partitionState{}
-	task.resting.hasWoken, task.resting.cancels = wait.NewSignal(), map[string]func(){}
+	task.idle.hasWoken, task.idle.cancels = wait.NewSignal(), map[string]func(){}
 
 	offsets := connectapi.Offsets{{Topic: "behind"}: 4, {Topic: "busy"}: 4}
 	for i := range minPacedPartitions {

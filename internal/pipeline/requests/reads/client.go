@@ -11,7 +11,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
 )
 
 // Client makes the requests of a session. It is not safe for concurrent use. After an error that is no [tablescan.Problem], it can only be
@@ -25,7 +25,7 @@ type Client struct {
 
 func (c Client) do(ctx context.Context, r Request, read func(*connectapi.Reader) error) (result Result, err error) {
 	r.AvoidsLookups = c.AvoidsLookups
-	request, err := calls.EncodeRequest(calls.Reads, r)
+	request, err := requests.EncodeRequest(requests.Reads, r)
 	if err != nil {
 		return result, err
 	}

@@ -3,15 +3,15 @@ package tags
 
 import (
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
 )
 
 // SendMoment goes to the task of a source. Once that has sent all that is committed by now, it sends the moment to all
 // tables.
-var SendMoment = calls.Method[Moment, Sent]{Name: "send-moment"}
+var SendMoment = requests.Method[Moment, Sent]{Name: "send-moment"}
 
 // Method is a request to a session of a sink.
-type Method = calls.Method[Request, Tables]
+type Method = requests.Method[Request, Tables]
 
 // Each of these can be repeated.
 var (

@@ -4,31 +4,31 @@ package cutovers
 import (
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
 )
 
 // These go to the task of a source.
 var (
 	// ReadActivity returns when the source has sent all that is committed by now.
-	ReadActivity = calls.Method[calls.None, Activity]{Name: "activity"}
+	ReadActivity = requests.Method[requests.None, Activity]{Name: "activity"}
 
 	// ReadSequences returns no sequences unless the source sends the full schema.
-	ReadSequences = calls.Method[calls.None, Sequences]{Name: "sequences"}
+	ReadSequences = requests.Method[requests.None, Sequences]{Name: "sequences"}
 )
 
 // These go to a session of a sink. Its tasks must have ended for good before the last two.
 var (
 	// Validate checks all rows against their constraints. It returns what the tables would lack after the cutover.
-	Validate = calls.Method[calls.None, Gaps]{Name: "validate"}
+	Validate = requests.Method[requests.None, Gaps]{Name: "validate"}
 
 	// SetSequences gives the target's sequences the values of the source's.
-	SetSequences = calls.Method[Sequences, calls.None]{Name: "set-sequences"}
+	SetSequences = requests.Method[Sequences, requests.None]{Name: "set-sequences"}
 
 	// AddDeferred creates the constraints that would have been in the way of changes, and returns those that are refused.
-	AddDeferred = calls.Method[calls.None, Gaps]{Name: "add-deferred"}
+	AddDeferred = requests.Method[requests.None, Gaps]{Name: "add-deferred"}
 
 	// HandOver removes the sink's own tables and columns.
-	HandOver = calls.Method[calls.None, calls.None]{Name: "hand-over"}
+	HandOver = requests.Method[requests.None, requests.None]{Name: "hand-over"}
 )
 
 // Activity shows whether somebody writes to the source.

@@ -14,7 +14,7 @@ import (
 	"github.com/penstockio/penstock/connect-api/table"
 	"github.com/penstockio/penstock/connect-api/tablescan"
 	"github.com/penstockio/penstock/connect-api/tablestream"
-	"github.com/penstockio/penstock/internal/pipeline/calls"
+	"github.com/penstockio/penstock/internal/pipeline/requests"
 )
 
 // Op is what a [Request] asks for. The methods of [Client] explain each.
@@ -109,10 +109,10 @@ type Result struct {
 // Handler carries out the requests of a session. It may write rows to out.
 type Handler func(ctx context.Context, r *Request, out *Output) (Result, error)
 
-// Serve responds to a request. It is the [calls.Handler] for [calls.Reads].
+// Serve responds to a request. It is the [requests.Handler] for [requests.Reads].
 func (handle Handler) Serve(ctx context.Context, request []byte, send func([]byte) error) ([]byte, error) {
 	var r Request
-	if err := calls.DecodeRequest(request, &r); err != nil {
+	if err := requests.DecodeRequest(request, &r); err != nil {
 		return nil, err
 	}
 	if r.Definition != nil {

@@ -10,15 +10,15 @@ import (
 	"github.com/penstockio/penstock/internal/wait"
 )
 
-// registryWithSpares returns a registry that has described the file plugin before it had a lease, and one of that plugin's classes.
-func registryWithSpares(t *testing.T) (*Registry, *ConnectorClass) {
+// registryThatKeepsWarm returns a registry that has described the file plugin before it had a lease, and one of that plugin's classes.
+func registryThatKeepsWarm(t *testing.T) (*Registry, *ConnectorClass) {
 	t.Helper()
 	dir := t.TempDir()
 	writeScript(t, dir, filePrefix+"file", t.TempDir(), plugintest.Build(t, "connectors/cmd/penstock-connector-file"))
 	registry := newRegistry(t, dir)
 	t.Cleanup(func() { _ = registry.Close() })
-	registry.KeepSpares()
-	registry.spareTime = time.Hour
+	registry.KeepWarm()
+	registry.warmTime = time.Hour
 
 	class, err := registry.Find(t.Context(), Selector{Class: "file-sink"})
 	if err != nil {
@@ -37,11 +37,11 @@ func releaseNewProcess(t *testing.T, registry *Registry, class *ConnectorClass) 
 	return process
 }
 
-func TestProcessThatHasDescribedAPluginIsASpareOnlyIfItHasALease(t *testing.T) {
-	registry, class := registryWithSpares(t)
-	if process := registry.TakeSpare(class, slog.Default()); process != nil {
+func TestProcessThatHasDescribedAPluginIsKeptWarmOnlyIfItHasALease(t *testing.T) {
+	registry, class := registryThatKeepsWarm(t)
+	if process := registry.TakeWarm(class, slog.Default()); process != nil {
 		process.Kill()
-		t.Error("a process without a lease is a spare")
+		t.Error("a process without a lease is kept warm")
 	}
 
 	registry.SetLease(time.Hour, func() error { return nil })
@@ -50,23 +50,23 @@ func TestProcessThatHasDescribedAPluginIsASpareOnlyIfItHasALease(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if process := registry.TakeSpare(class, slog.Default()); process != nil {
+	if process := registry.TakeWarm(class, slog.Default()); process != nil {
 		process.Kill()
-		t.Fatal("the process is a spare for the class of an earlier description")
+		t.Fatal("the process is kept warm for the class of an earlier description")
 	}
-	process := registry.TakeSpare(classes[0], slog.Default())
+	process := registry.TakeWarm(classes[0], slog.Default())
 	if process == nil {
-		t.Fatal("a process with a lease is no spare")
+		t.Fatal("a process with a lease is not kept warm")
 	}
 	process.Kill()
 }
 
-func TestSpareIsTakenOnceAndThenBelongsToItsCaller(t *testing.T) {
-	registry, class := registryWithSpares(t)
+func TestWarmProcessIsTakenOnceAndThenBelongsToItsCaller(t *testing.T) {
+	registry, class := registryThatKeepsWarm(t)
 	process := releaseNewProcess(t, registry, class)
 	defer process.Kill()
 
-	first, second := registry.TakeSpare(class, slog.Default()), registry.TakeSpare(class, slog.Default())
+	first, second := registry.TakeWarm(class, slog.Default()), registry.TakeWarm(class, slog.Default())
 	if err := registry.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -79,30 +79,30 @@ func TestSpareIsTakenOnceAndThenBelongsToItsCaller(t *testing.T) {
 	}
 }
 
-func TestSpareThatHasDiedIsNotTaken(t *testing.T) {
-	registry, class := registryWithSpares(t)
+func TestWarmProcessThatHasDiedIsNotTaken(t *testing.T) {
+	registry, class := registryThatKeepsWarm(t)
 
 	releaseNewProcess(t, registry, class).Kill()
 
-	if registry.TakeSpare(class, slog.Default()) != nil {
+	if registry.TakeWarm(class, slog.Default()) != nil {
 		t.Error("a dead process was taken")
 	}
 }
 
-func TestSpareThatNobodyTakesIsStopped(t *testing.T) {
-	registry, class := registryWithSpares(t)
+func TestWarmProcessThatNobodyTakesIsStopped(t *testing.T) {
+	registry, class := registryThatKeepsWarm(t)
 	kept := releaseNewProcess(t, registry, class)
-	registry.spareTime = time.Nanosecond
+	registry.warmTime = time.Nanosecond
 
 	<-releaseNewProcess(t, registry, class).Done()
 	if wait.IsClosed(kept.Done()) {
-		t.Error("a spare was stopped before its time")
+		t.Error("a warm process was stopped before its time")
 	}
 
 	if err := registry.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if !wait.IsClosed(kept.Done()) {
-		t.Error("a spare has outlived its registry")
+		t.Error("a warm process has outlived its registry")
 	}
 }

@@ -2,17 +2,17 @@
 // They go to the task of a source.
 package migrations
 
-import "github.com/penstockio/penstock/internal/pipeline/calls"
+import "github.com/penstockio/penstock/internal/pipeline/requests"
 
 // CodeUnverified is the code of the condition with which a source asks its worker for such verifications.
 const CodeUnverified = "migration-unverified"
 
 var (
 	// List returns the tables that wait for their verification.
-	List = calls.Method[calls.None, Tables]{Name: "list-migrated"}
+	List = requests.Method[requests.None, Tables]{Name: "list-migrated"}
 
 	// End reports a verification. The table stays in the list if the outcome asks for loads, or is outdated.
-	End = calls.Method[Outcome, calls.None]{Name: "end-migrated"}
+	End = requests.Method[Outcome, requests.None]{Name: "end-migrated"}
 )
 
 // Tables is the result of [List].
