@@ -102,7 +102,10 @@ func refusalsFor(t *testing.T, s *Server, reason string) float64 {
 
 func allRoutes(s *Server) gin.RoutesInfo {
 	engine := s.newEngine()
-	for _, add := range append(s.workerRoutes(), schemaHandlers{}.routeAll, s.loggerHandlers().route, routeOpenAPI, routeConsole) {
+	if s.cfg.Schemas == nil {
+		schemaHandlers{}.routeAll(engine)
+	}
+	for _, add := range s.allRoutes() {
 		add(engine)
 	}
 	return engine.Routes()

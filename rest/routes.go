@@ -3,7 +3,24 @@ package rest
 import "github.com/gin-gonic/gin"
 
 // Each resource has a type for its handlers, which holds only what they need, and whose method route adds them to an engine.
-// This file puts those types together, and says which listener serves which.
+// This file puts those types together, in the groups that the listeners of server.go serve.
+
+// allRoutes returns all calls of a worker.
+func (s *Server) allRoutes() []func(*gin.Engine) {
+	return append(s.publicRoutes(), s.loggerHandlers().route)
+}
+
+// publicRoutes returns all calls but those below /admin, which may have listeners of their own.
+func (s *Server) publicRoutes() []func(*gin.Engine) {
+	routes := append(s.workerRoutes(), routeOpenAPI)
+	if !s.cfg.HidesConsole {
+		routes = append(routes, routeConsole)
+	}
+	if s.cfg.Schemas != nil {
+		routes = append(routes, schemaHandlers{s.cfg.Schemas}.routeAll)
+	}
+	return routes
+}
 
 // workerRoutes returns the calls that each listener of a worker has.
 func (s *Server) workerRoutes() []func(*gin.Engine) {

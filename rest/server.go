@@ -128,14 +128,7 @@ func New(cfg Config, worker Worker) *Server {
 		isHTTPS:  cfg.IsAdvertisedHTTPS,
 	}
 
-	routes := append(s.workerRoutes(), routeOpenAPI)
-	if !cfg.HidesConsole {
-		routes = append(routes, routeConsole)
-	}
-	if cfg.Schemas != nil {
-		routes = append(routes, schemaHandlers{cfg.Schemas}.routeAll)
-	}
-	withAdmin := append(slices.Clone(routes), s.loggerHandlers().route)
+	routes, withAdmin := s.publicRoutes(), s.allRoutes()
 	if !cfg.SeparateAdmin {
 		routes = withAdmin
 	}

@@ -64,7 +64,8 @@
 //
 //	At                   where in the log each change or statement is
 //	Define, Rename, Drop the [sourcedb.Version] that each table has from there on
-//	Doubt, Invalidate    that a definition is not known, or that changes are missing
+//	MarkUnknown          that a definition is not known
+//	Invalidate           that changes are missing
 //	Rewrite              that a statement has changed rows without logging them
 //	LoseLog              that the log is gone, after AwaitAcceptance if the database looks restored
 //

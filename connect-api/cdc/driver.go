@@ -45,7 +45,7 @@ type Options struct {
 	// ReadsStructures makes table streams have the full schema of their tables. The database must be a [sourcedb.StructureReader].
 	ReadsStructures bool
 
-	// StaleReason is the cause that the status shows for a load after [Replicator.Doubt]. The default blames the binlog or WAL. It
+	// StaleReason is the cause that the status shows for a load after [Replicator.MarkUnknown]. The default blames the binlog or WAL. It
 	// is for a source without a log, whose loads leave no gap in a history, since there are no changes that they could miss.
 	StaleReason string
 }

@@ -93,13 +93,13 @@ func (r *Replicator) ForgetNumbers() {
 	r.engine.Tables.ForgetNumbers()
 }
 
-// Doubt says that the source does not know the definition of a captured table, or whether that exists. Its changes are
+// MarkUnknown says that the source does not know the definition of a captured table, or whether that exists. Its changes are
 // dropped until a snapshot has defined and loaded it.
-func (r *Replicator) Doubt(id sourcedb.TableID, number uint32) {
-	r.engine.Tables.MarkStale(id.TableName(), number)
+func (r *Replicator) MarkUnknown(id sourcedb.TableID, number uint32) {
+	r.engine.Tables.MarkUnknown(id.TableName(), number)
 }
 
-// Resync is like [Replicator.Doubt] for a table that is defined, but the status shows the given reason.
+// Resync is like [Replicator.MarkUnknown] for a table that is defined, but the status shows the given reason.
 func (r *Replicator) Resync(id sourcedb.TableID, reason string) {
 	r.engine.Resync(id.TableName(), reason)
 }
@@ -245,7 +245,7 @@ func (r *Replicator) RewritePartitions(id sourcedb.TableID, number uint32, c sou
 	r.engine.Streams().RewritePartitions(id.TableName(), number, c)
 }
 
-// AwaitSnapshot has a snapshot define a table before any more of its rows are read. Unlike [Replicator.Doubt], it neither drops
+// AwaitSnapshot has a snapshot define a table before any more of its rows are read. Unlike [Replicator.MarkUnknown], it neither drops
 // changes nor causes a load. It reports false, and does nothing, if the table can only be loaded whole.
 func (r *Replicator) AwaitSnapshot(id sourcedb.TableID, number uint32) bool {
 	return r.engine.Streams().AwaitSnapshot(id.TableName(), number)

@@ -1,4 +1,5 @@
-// Package replica declares what the target of a pipeline implements. Package tabletarget has a smaller interface.
+// Package replica declares what the target of a pipeline implements. Package tabletarget has a smaller interface, and is
+// itself an example of a target. So is connectors/clickhouse.
 //
 // A sink embeds [Config], implements [Target], and returns the task of [Open] if replica.enabled is set. The engine decides
 // everything that is the same for all targets: names, schema evolution, loads, repeated records, the columns of the modes, and rows
@@ -36,8 +37,8 @@
 //	    InPlaceAdopter       such a table is loaded without a staging table
 //	  Replacer               a one-off copy keeps the constraints of the table that it replaces
 //	  OwnColumnChecker       a resync pauses before it loses the values in a user's own columns
-//	  RowCounter             a table that somebody has emptied is loaded again
-//	  Identifier             a table that somebody has dropped and created again is noticed
+//	  RowChecker             a table that somebody has emptied is loaded again
+//	  TableIdentifier        a table that somebody has dropped and created again is noticed
 //	  DatabaseIdentifier     a one-off copy refuses to replace the tables of its own source
 //	Erasure and versions, of which the first three need a Scanner
 //	  Remover                past rows are erased by their keys
@@ -50,7 +51,8 @@
 //	    CutoverMarker        all pipelines then keep away from those tables
 //	  FallbackTarget         the database that the application has left stays current; it needs an Adopter
 //
-// The engine finds these interfaces at run time, so assert each one that a target implements:
+// The engine finds these interfaces at run time, and a later release may add a method to one. So assert each one that a
+// target implements, and the compiler will tell you:
 //
 //	var _ replica.Loader = (*myTarget)(nil)
 //
@@ -67,6 +69,8 @@
 //	_op           history: r (loaded), c (inserted), u (updated), d (deleted), or t (all earlier rows are gone)
 //	_ts           history: when the source committed or read it
 //	_unavailable  history: the columns that an update has not changed, and for which it has null; * marks a gap
+//	_synced_at    if the pipeline asks for it: when the row was written
+//	_originals    once a row needs it: the source's own text of the values that their columns can't hold
 //
 // # Loads
 //

@@ -22,7 +22,7 @@ type Grouper interface {
 	// The returned error counts for all calls. It is for a broken connection, after which their effect is unknown.
 	RunGroup(ctx context.Context, calls []*Call) error
 
-	// FindEmpty reports for each table whether it has no rows. It is only called for a [RowCounter].
+	// FindEmpty reports for each table whether it has no rows. It is only called for a [RowChecker].
 	FindEmpty(ctx context.Context, tables []*Table) ([]bool, error)
 }
 
@@ -34,7 +34,7 @@ type Inspection struct {
 	Exists bool
 	State  State
 
-	Identity    string       // see [Identifier]
+	Identity    string       // see [TableIdentifier]
 	CutoverMark *CutoverMark // see [CutoverMarker]
 	IsRelaxed   bool         // [SchemaReconciler.Relax] would do nothing, and is not called
 }

@@ -29,7 +29,7 @@ var _ interface {
 	replica.Loader
 	replica.Indexer
 	replica.Grouper
-	replica.Identifier
+	replica.TableIdentifier
 	replica.CutoverMarker
 } = (*groupingMemory)(nil)
 
@@ -67,7 +67,7 @@ func (g *groupingMemory) FindCutoverMark(context.Context, replica.Name) (*replic
 }
 
 func (*groupingMemory) FindEmpty(context.Context, []*replica.Table) ([]bool, error) {
-	return nil, errors.ErrUnsupported // it is no RowCounter
+	return nil, errors.ErrUnsupported // it is no RowChecker
 }
 
 func (g *groupingMemory) InspectGroup(ctx context.Context, names []replica.Name) ([]replica.Inspection, error) {

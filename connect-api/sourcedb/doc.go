@@ -3,7 +3,8 @@
 // uses them, and has the driver that runs its task.
 //
 // Every source describes a [Table], and passes each [Row] to a [Scan]'s caller, or as a [Change] to the driver. The source of a
-// pipeline also reports its [Place] in the log, and the [Version] of each table. All other interfaces are optional:
+// pipeline also reports its [Place] in the log, and the [Version] of each table. Its database must be a [Placer],
+// and its stream an [EndFinder]. All other interfaces are optional:
 //
 //	interface                       what it adds
 //	RangeSession, RangeStream       loads in ranges, beside the stream and in several processes
@@ -11,9 +12,10 @@
 //	  ColumnScan, NativeScan          faster formats of rows
 //	  HeapScan, LockWatcher           less work for the database, and no waits for its other sessions
 //	  Narrower, Confiner              filters in SQL, and resyncs of single partitions
-//	  SnapshotSharer                  several readers for a table without a key
+//	  SnapshotSharer                  several readers for a table without a key, whose sessions are SnapshotImporters
 //	TableReader, KeySearcher        verification and repair of replicas
-//	Joiner                          joined documents
+//	Joiner                          joined documents, which it reads in a JoinSession
+//	  CommitAwaiter, RowCounter       less waiting for those, and their number in the status
 //	StructureReader                 the full schema
 //	SizeEstimator, WriteFinder      the sizes of tables in bytes, and open transactions at a cutover
 //	DialectNamer                    originals of the values that a field can't hold

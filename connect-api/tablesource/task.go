@@ -142,7 +142,7 @@ func (t *task) define(c *catalog) {
 
 		t.replicator.Define(v)
 		if isKnown {
-			t.replicator.Doubt(id, 0)
+			t.replicator.MarkUnknown(id, 0)
 			changed = append(changed, id)
 		}
 	}

@@ -294,7 +294,7 @@ func (t *tables) define(next *table) (isSettled bool, err error) {
 
 	t.advance()
 	t.replicas.Define(t.nextVersion(next))
-	t.replicas.Doubt(next.id, 0)
+	t.replicas.MarkUnknown(next.id, 0)
 	t.use(next)
 	return true, nil
 }

@@ -226,7 +226,7 @@ func (t *task) showPartialGrant() error {
 
 func (t *task) doubtReplica(id schema.TableID) {
 	if t.replicas != nil && t.settings.IsCaptured(id) {
-		t.replicas.Doubt(schema.ToCDC(id), 0)
+		t.replicas.MarkUnknown(schema.ToCDC(id), 0)
 	}
 }
 

@@ -24,7 +24,7 @@ func (t *task) rewritePartitions(table *lookedTable, change sourcedb.PartitionCh
 	// transactions that have written to that partition, since their rows must reach the targets before the resync removes them.
 	t.openWhenPublished[oid] = unionOf(t.openWhenPublished[oid], open)
 	if !t.replicas.AwaitSnapshot(id, oid) {
-		t.replicas.Doubt(id, oid)
+		t.replicas.MarkUnknown(id, oid)
 	}
 }
 

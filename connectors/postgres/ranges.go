@@ -145,7 +145,7 @@ func (s *stream) NoteRangeError(detail []byte) bool {
 	}
 
 	if s.sendAsJSON(&bad) { // or else another reader has reported the same column
-		s.replicas.Doubt(sourcedb.TableID{}, bad.Table)
+		s.replicas.MarkUnknown(sourcedb.TableID{}, bad.Table)
 	}
 	return true
 }

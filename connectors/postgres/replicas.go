@@ -307,7 +307,7 @@ func (t *task) applyLook(l *look) {
 		isRepublished := v.IsRewritten && (table.Leaves != nil || table.HasLeftPublication(known))
 		if t.loadsRanges() && (isRepublished || len(known.Columns) == 0) {
 			t.openWhenPublished[oid] = l.open
-			t.replicas.Doubt(id, oid)
+			t.replicas.MarkUnknown(id, oid)
 		}
 	}
 	for _, table := range l.changed { // last, since this lets the definitions so far take effect
@@ -410,7 +410,7 @@ func (s *stream) notePartition(r *pgoutput.Relation) {
 	known.Note = note.String()
 	s.defineFromStream(known)
 	if s.replicas.Wants(sourcedb.TableID{}, r.OID) { // it was a table of its own before
-		s.replicas.Doubt(sourcedb.TableID{}, r.OID)
+		s.replicas.MarkUnknown(sourcedb.TableID{}, r.OID)
 	}
 }
 
@@ -438,7 +438,7 @@ func (s *stream) prepareReplica(ctx context.Context, table *streamedTable) (isSe
 	case table.capture != nil:
 		return true, nil
 	case !table.isCaptured: // it may have its old name again before a look
-		s.replicas.Doubt(table.id, oid)
+		s.replicas.MarkUnknown(table.id, oid)
 		return false, nil
 	}
 
@@ -448,7 +448,7 @@ func (s *stream) prepareReplica(ctx context.Context, table *streamedTable) (isSe
 		err = s.arrange(table, catalog.Definition, own, known)
 	}
 	if errors.Is(err, errUnarranged) {
-		s.replicas.Doubt(table.id, oid)
+		s.replicas.MarkUnknown(table.id, oid)
 		return false, nil
 	}
 	if err != nil {
@@ -462,7 +462,7 @@ func (s *stream) prepareReplica(ctx context.Context, table *streamedTable) (isSe
 	isUnchanged := v.ID == known.ID && slices.Equal(v.Key, known.Key) &&
 		slices.EqualFunc(v.Columns, known.Columns, func(a, b sourcedb.ColumnVersion) bool { return a.ID == b.ID && a.Name == b.Name })
 	if !isSettled || !isVisible && !isUnchanged {
-		s.replicas.Doubt(table.id, oid)
+		s.replicas.MarkUnknown(table.id, oid)
 		return false, nil
 	}
 
@@ -497,7 +497,7 @@ func (s *stream) skipReplicaRow(table *streamedTable, err error) error {
 	case !isBadValue:
 		return err
 	case s.sendAsJSON(bad):
-		s.replicas.Doubt(table.id, oid)
+		s.replicas.MarkUnknown(table.id, oid)
 	default:
 		s.replicas.Fail(table.id, oid, err, "")
 	}

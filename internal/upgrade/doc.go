@@ -1,8 +1,8 @@
 // Package upgrade lists the formats in which Penstock stores data, and the code that reads the data of earlier releases.
 //
 // A new release starts on the data of any earlier one. It always writes the latest version of a format, reads all earlier
-// versions, and refuses a later one. No code serves earlier programs: a plugin either is a plain connector, or speaks the
-// worker's pipeline protocol.
+// versions, and refuses a later one. Of earlier programs, only the binaries of plain connectors keep running. Any
+// other plugin speaks the worker's pipeline protocol.
 //
 // # Find a reader
 //

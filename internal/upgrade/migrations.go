@@ -6,7 +6,7 @@ type Migration struct {
 	Code []Code
 }
 
-// Migrations has all such code.
+// Migrations lists that code.
 var Migrations = []Migration{
 	// Paths, logins and configurations.
 	{
@@ -20,6 +20,14 @@ var Migrations = []Migration{
 	{
 		"A password was stored with the byte order mark of its file. The login is tried in that form too.",
 		[]Code{"cmd/penstock/internal/client/login.go Credentials.Fallback"},
+	},
+	{
+		"A request for an approval could name an internal topic. It is refused when somebody approves it.",
+		[]Code{"rest/approvals.go approvalHandlers.refuseInternal"},
+	},
+	{
+		"A connector could have a name of over 256 bytes. It gets no assignment.",
+		[]Code{"worker/internal/herder/assignment.go groupView.Configured"},
 	},
 	{
 		"Owners were not marked as stored users. The leader marks them.",
@@ -128,5 +136,13 @@ var Migrations = []Migration{
 	{
 		"An Iceberg table needed a snapshot.",
 		[]Code{"connectors/tableformats/internal/status/resync.go Status.NoteSnapshot"},
+	},
+	{
+		"A decimal column of merged files had no extent. It gets none, so that its targets keep its type.",
+		[]Code{"connectors/files/extents.go settings.withExtents"},
+	},
+	{
+		"A SQL target computed generated columns that depend on the time zone. The status names them.",
+		[]Code{"connectors/sql/internal/sqltarget/fullschema/generated.go reconciler.noteRecomputed"},
 	},
 }

@@ -40,7 +40,7 @@ var _ interface {
 	replica.Scanner
 	replica.Adopter
 	replica.OwnColumnChecker
-	replica.RowCounter
+	replica.RowChecker
 	replica.Remover
 } = (*target)(nil)
 

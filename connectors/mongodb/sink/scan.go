@@ -191,7 +191,7 @@ func appendPlainJSON(dst []byte, v bson.RawValue) []byte {
 	return append(dst, v.String()...)
 }
 
-// HasRows implements [replica.RowCounter].
+// HasRows implements [replica.RowChecker].
 func (t *target) HasRows(ctx context.Context, described *replica.Table, count int64) (bool, error) {
 	found, err := t.collectionOf(described).CountDocuments(ctx, bson.M{}, options.Count().SetLimit(count))
 	return found >= count, t.classify(err)

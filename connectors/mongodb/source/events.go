@@ -383,7 +383,7 @@ func (s *stream) rename(from, to sourcedb.TableID) error {
 
 	s.replicas.Rename(from, to)
 	s.define(c)
-	s.replicas.Doubt(to, 0)
+	s.replicas.MarkUnknown(to, 0)
 	return nil
 }
 

@@ -188,7 +188,7 @@ func (c *catalog) define(p *polledTable) {
 	}
 
 	c.replicator.Define(v)
-	c.replicator.Doubt(p.ID, 0)
+	c.replicator.MarkUnknown(p.ID, 0)
 }
 
 // pause pauses a table until it can be described again.

@@ -53,7 +53,7 @@ func (t *task) NoteRangeError(detail []byte) bool {
 	if !maps.Equal(p.Misfits, d.Object.Misfits) { // another reader was first
 		return true
 	}
-	t.replicator.Doubt(p.ID, 0)
+	t.replicator.MarkUnknown(p.ID, 0)
 	t.catalog.isOutdated = true
 	return p.widen(d.Columns)
 }

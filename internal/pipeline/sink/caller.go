@@ -205,7 +205,7 @@ func (c *caller) inspectGroups(ctx context.Context, requests []*inspectionReques
 // asks again.
 func (c *caller) identify(ctx context.Context, name replica.Name) string {
 	var found replica.Inspection
-	if identifier := c.target.Identifier; identifier != nil && c.canGroup() {
+	if identifier := c.target.TableIdentifier; identifier != nil && c.canGroup() {
 		found, _ = c.inspect(ctx, name)
 	} else if identifier != nil {
 		_ = c.overlap(ctx, func() (err error) {

@@ -21,7 +21,7 @@ type catalog struct {
 	openedAt time.Time
 	newTable func(replica.Name) *storedTable
 
-	identities map[string]string                   // by topic, see replica.Identifier; kept here since an error discards a table's replica
+	identities map[string]string                   // by topic, see replica.TableIdentifier; kept here since an error discards a table's replica
 	wasEmptied map[string]bool                     // by topic, see rowcounts.go
 	prefetched map[replica.Name]replica.Inspection // each result is used once, or for as long as isPlanning is set
 	isPlanning bool                                // a plan is being made, which changes no table

@@ -62,7 +62,7 @@ func (ld *loader) holdSwap(ctx context.Context) error {
 		}
 	}
 
-	ld.table.state.PostponeSwap("")
+	ld.table.state.HoldSwap()
 	ld.writer.isDirty = true
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 // inspects all its tables in regular passes. It forgets a table that is not as it has left it. The leader sends a barrier for
 // each table that no task reports. That barrier opens the table again, and the task then finds that it needs a load.
 //
-// A table that is restored alone from a dump keeps its state, since that is in another table. Only an [replica.Identifier]
+// A table that is restored alone from a dump keeps its state, since that is in another table. Only a [replica.TableIdentifier]
 // shows that it is no longer the same table. Identities are not stored, so such a restore is noticed only while the task runs.
 
 const (
@@ -102,7 +102,7 @@ func (t *topic) isStale(ctx context.Context, age time.Duration) bool {
 	// A Grouper returns the table's identity and its state in one call, which saves a round trip.
 	if isDue && stored.calls.canGroup() && !stored.transactions.hasWritten(stored) {
 		found, err := stored.calls.inspect(ctx, stored.name)
-		isReplaced := stored.calls.target.Identifier != nil && stored.isReplaced(found.Identity)
+		isReplaced := stored.calls.target.TableIdentifier != nil && stored.isReplaced(found.Identity)
 		return err == nil && (isReplaced || !found.Exists || found.State.Revision != stored.revision)
 	}
 

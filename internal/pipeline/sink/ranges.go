@@ -48,7 +48,7 @@ func (ld *loader) beginRanges(ctx context.Context, offset int64, r *streamformat
 	}
 
 	reached := next.Position
-	if next.BeginCopy(r, offset, wasCurrent); hasSameEpoch {
+	if next.BeginRanges(r, offset, wasCurrent); hasSameEpoch {
 		next.SkipRepeats(reached)
 	}
 

@@ -200,7 +200,7 @@ func (w *tableWriter) fillOldBuffer(f *feed, r *streamformat.Record) {
 	b, state := w.table.newBuilder(w.oldBuffer), w.table.state
 	b.State, b.Hidden = &state, w.hidden
 	if f.addChanges(b, r) != nil {
-		w.table.state.Feed, w.oldBuffer = tablestate.Feed{}, nil
+		w.table.state.Feed, w.oldBuffer = tablestate.RebuildFeed{}, nil
 	}
 }
 
@@ -228,7 +228,7 @@ func (w *tableWriter) writeOldBuffer(ctx context.Context) error {
 		// without its rebuild.
 		t.state.Feed.IsIntact = false
 	case errclass.Is(err, errclass.Refused):
-		t.state.Feed = tablestate.Feed{}
+		t.state.Feed = tablestate.RebuildFeed{}
 	case err != nil:
 		return err
 	}

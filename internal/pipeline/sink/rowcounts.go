@@ -33,7 +33,7 @@ func (t *storedTable) isEmptied(ctx context.Context) bool {
 	isStreaming := t.exists && s.Phase() == follow.Streaming && !s.IsDropped && t.state.IsCurrent()
 	hasRows := s.Mode == replica.Mirror && s.MinRows > 0 && len(s.LeftOut.Live) == 0
 	mayLoad := !t.state.IsOnlyCopy && !s.IsWayBack && !t.catalog.isCopy() && !t.catalog.wasEmptied[s.Topic]
-	if t.target.RowCounter == nil || !isStreaming || !hasRows || !mayLoad || t.encoder == nil || t.transactions.hasWritten(t) {
+	if t.target.RowChecker == nil || !isStreaming || !hasRows || !mayLoad || t.encoder == nil || t.transactions.hasWritten(t) {
 		return false
 	}
 
@@ -69,7 +69,7 @@ func (c *caller) isEmpty(ctx context.Context, t *replica.Table) bool {
 // findEmpty answers some requests. Without a Grouper, there must be only one.
 func (c *caller) findEmpty(ctx context.Context, requests []*emptinessRequest) error {
 	if c.target.Grouper == nil {
-		hasRows, err := c.target.RowCounter.HasRows(ctx, requests[0].table, 1)
+		hasRows, err := c.target.RowChecker.HasRows(ctx, requests[0].table, 1)
 		requests[0].isEmpty = !hasRows
 		return err
 	}
@@ -97,12 +97,12 @@ func (t *storedTable) checkEmptiness(ctx context.Context) {
 // has stopped the load may have emptied the table, and have put other rows into it. It must be called before the first replay.
 func (t *storedTable) lacksLoadedRows(ctx context.Context) (lacks bool, _ error) {
 	s := &t.state
-	if t.target.RowCounter == nil || !t.isLoadedDirectly() || s.Load.Round > 0 || s.Rows == 0 || t.encoder == nil {
+	if t.target.RowChecker == nil || !t.isLoadedDirectly() || s.Load.Round > 0 || s.Rows == 0 || t.encoder == nil {
 		return false, nil
 	}
 
 	err := t.asLongStep(func(ctx context.Context, step *replica.Step) error {
-		hasAll, err := t.target.RowCounter.HasRows(ctx, step.Table, s.Rows)
+		hasAll, err := t.target.RowChecker.HasRows(ctx, step.Table, s.Rows)
 		lacks = !hasAll
 		return err
 	})(ctx, &replica.Step{Table: t.encoder.Table})

@@ -329,7 +329,7 @@ func (t *storedTable) guard(ctx context.Context) error {
 
 	// After an interrupted swap, the table could have the fields of either shape. It can't be fed then.
 	if guarded.Feed.IsOn && !guarded.Live.HasFieldsOf(guarded.Staged) {
-		guarded.Feed = tablestate.Feed{}
+		guarded.Feed = tablestate.RebuildFeed{}
 	}
 	return t.storeGuard(ctx, guarded)
 }

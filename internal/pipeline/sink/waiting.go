@@ -32,7 +32,7 @@ func (w *tableWriter) giveUpRows(cause error) error {
 
 	// The rows were only meant for the old table. Its feed ends, and its rebuild goes on.
 	if w.table.state.IsFeeding() {
-		w.table.state.Feed = tablestate.Feed{}
+		w.table.state.Feed = tablestate.RebuildFeed{}
 		return nil
 	}
 	w.table.state.FailLoad(cause, w.table.state.IsApplying())

@@ -55,7 +55,7 @@ type announcedLoad struct {
 
 // isAfter reports whether a table has yet to begin the load. l may be nil.
 func (l *announcedLoad) isAfter(s *tablestate.State) bool {
-	return l != nil && l.generation != s.Generation && (l.origin.Offset >= s.Offset || l.origin.History != s.History)
+	return l != nil && l.generation != s.Generation && (l.origin.Offset >= s.Offset || l.origin.History != s.TopicHistory)
 }
 
 // noteLoad notes a record if it begins a load. The record need not be due.
@@ -159,7 +159,7 @@ func (x *transactions) rewindMembers() {
 // leaveSwapToCommit stores that the staging table is complete. It follows the changes until the next commit.
 func (ld *loader) leaveSwapToCommit(ctx context.Context) error {
 	next := ld.table.state
-	next.PostponeSwap("")
+	next.HoldSwap()
 
 	switch preparer := ld.target.FallbackTarget; {
 	case ld.table.state.IsHeld():

@@ -322,9 +322,9 @@ func (c *Catalog) live() []*sourceTable {
 	return live
 }
 
-// MarkStale records that the source does not know the definition of a captured table, or whether the table exists. The
+// MarkUnknown records that the source does not know the definition of a captured table, or whether the table exists. The
 // table's changes are dropped until a snapshot has defined and loaded it.
-func (c *Catalog) MarkStale(name tablestream.Name, number uint32) {
+func (c *Catalog) MarkUnknown(name tablestream.Name, number uint32) {
 	t := c.find(name, number)
 	if t == nil {
 		t = c.add(name, number)

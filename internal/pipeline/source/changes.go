@@ -71,7 +71,7 @@ func (w *ChangeWriter) Add(c *sourcedb.Change) {
 			_ = w.mirror(t.stream, Event{Operation: sourcedb.Truncate, Origin: originOf(c)}) // it has no row
 		}
 	case !t.fits(c.Table):
-		w.tables.MarkStale(t.Name, t.Number)
+		w.tables.MarkUnknown(t.Name, t.Number)
 	case t.stream.isSilent:
 		w.documents.Note(forDocuments(c, t.Name, w.out.millis))
 	default:

@@ -88,7 +88,7 @@ func (ds *documentSet) StreamOf(d *joined.Document, name tablestream.Name) joine
 	return documentStream{ds, s}
 }
 
-func (ds *documentSet) MarkStale(t *documents.Table) { ds.tables.MarkStale(t.Name, t.Number) }
+func (ds *documentSet) MarkUnknown(t *documents.Table) { ds.tables.MarkUnknown(t.Name, t.Number) }
 
 func (ds *documentSet) AskedBarrier() int64 { return ds.state.AskedBarrier }
 

@@ -181,9 +181,9 @@ func (l *Loads) repair(s *tableStream, r load.Request) {
 
 func shortReason(reason string) string { return fmt.Sprintf("%.200s", reason) }
 
-// Resync is like [Catalog.MarkStale] for a table that is defined, but the status shows the given reason.
+// Resync is like [Catalog.MarkUnknown] for a table that is defined, but the status shows the given reason.
 func (l *Loads) Resync(name tablestream.Name, reason string) {
-	l.tables.MarkStale(name, 0)
+	l.tables.MarkUnknown(name, 0)
 	l.streams.settle()
 
 	if t := l.tables.find(name, 0); t != nil && t.stream != nil && t.stream.load.hasJobs() {

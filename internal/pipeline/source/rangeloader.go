@@ -364,7 +364,7 @@ func (s scheduledStream) noteMismatch(stream *tableStream, cause error) (err err
 	case m.isPassed:
 		*m = mismatch{digest: m.digest, redefinitions: m.redefinitions + 1}
 		for _, t := range s.streams.tablesBehind(stream) {
-			s.tables.MarkStale(t.Name, t.Number)
+			s.tables.MarkUnknown(t.Name, t.Number)
 		}
 	case m.isReached == nil:
 		m.isReached, err = s.log.FindEnd()

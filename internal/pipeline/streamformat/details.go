@@ -7,7 +7,7 @@ import (
 )
 
 // A replica only needs the new row of a change. A change event also has the old row, the transaction and the exact operation.
-// These details are in the header of a record, where a sink that does not know them ignores them.
+// These details are in the header of a record, which the sink of a replica ignores.
 
 // FirstLoadReason is the reason of a table's first load. A source that sends details gives it only to the tables that it has
 // found at its first start.

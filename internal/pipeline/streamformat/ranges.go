@@ -15,7 +15,7 @@ const (
 	// StepBegin precedes the read of each range. A sink prepares a table for the rows, and keeps the later changes in the topic.
 	StepBegin Step = "begin"
 
-	// StepBeginScope is like StepBegin for a load of the rows in [Header.Scope]. A sink that does not know it begins no load.
+	// StepBeginScope is like StepBegin for a load of the rows in [Header.Scope].
 	StepBeginScope Step = "begin-scope"
 
 	// StepRanges says that writers have stored some ranges, or have prepared them for the sink's commit.

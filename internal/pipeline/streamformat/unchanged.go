@@ -10,7 +10,7 @@ import (
 const MinUnchangedBytes = 1 << 10
 
 // UnchangedColumns has the [Change.Unchanged] of some changes, in the order of their positions. It is part of a record's
-// header, where a sink that does not know it ignores it. It may also have entries for the changes of other records.
+// header. It may also have entries for the changes of other records.
 type UnchangedColumns []byte
 
 // Append adds the entry for a change, if that has unchanged columns.

@@ -135,7 +135,7 @@ func (t *Target) Find(ctx context.Context, of *replica.Table, wanted map[string]
 	return found, nil
 }
 
-// HasRows implements [replica.RowCounter]. Deleted and replaced rows count too, until the server has merged them.
+// HasRows implements [replica.RowChecker]. Deleted and replaced rows count too, until the server has merged them.
 func (t *Target) HasRows(ctx context.Context, of *replica.Table, count int64) (bool, error) {
 	return t.client.Search(ctx, fmt.Sprintf("FROM %s HAVING count() >= %d", t.client.Table(nameOf(of)), count))
 }

@@ -39,7 +39,7 @@ var _ interface {
 	replica.Auditor
 	replica.Adopter
 	replica.OwnColumnChecker
-	replica.RowCounter
+	replica.RowChecker
 	replica.Remover
 	replica.Purger
 } = (*Target)(nil)

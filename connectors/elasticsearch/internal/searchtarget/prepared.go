@@ -29,7 +29,7 @@ func (t *Target) Survey(ctx context.Context, name replica.Name) (found replica.S
 	return replica.Survey{Columns: slices.Collect(maps.Keys(fields)), HasRows: counted.Count > 0}, err
 }
 
-// HasRows implements [replica.RowCounter]. It only refreshes an index that seems to have too few documents.
+// HasRows implements [replica.RowChecker]. It only refreshes an index that seems to have too few documents.
 func (t *Target) HasRows(ctx context.Context, of *replica.Table, count int64) (bool, error) {
 	alias := aliasOf(of)
 	hasEnough := func() (bool, error) {

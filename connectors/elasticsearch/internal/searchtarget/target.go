@@ -45,7 +45,7 @@ var _ interface {
 	replica.Customizer
 	replica.Rebuilder
 	replica.Adopter
-	replica.RowCounter
+	replica.RowChecker
 	replica.Remover
 } = (*Target)(nil)
 

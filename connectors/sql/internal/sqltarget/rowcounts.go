@@ -9,7 +9,7 @@ import (
 	"github.com/penstockio/penstock/connectors/sql/internal/sqldb"
 )
 
-// HasRows implements [replica.RowCounter].
+// HasRows implements [replica.RowChecker].
 func (r *Target) HasRows(ctx context.Context, t *replica.Table, count int64) (bool, error) {
 	found, err := sqldb.List(ctx, r.DB, fmt.Sprintf("SELECT 'found' FROM %s LIMIT 1 OFFSET %d", r.Quoted(t), count-1))
 	return len(found) > 0, r.Explain(err)

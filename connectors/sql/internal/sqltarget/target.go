@@ -57,8 +57,8 @@ var _ interface {
 	replica.InPlaceAdopter
 	replica.Replacer
 	replica.OwnColumnChecker
-	replica.RowCounter
-	replica.Identifier
+	replica.RowChecker
+	replica.TableIdentifier
 	replica.DatabaseIdentifier
 	replica.CutoverTarget
 	replica.CutoverMarker

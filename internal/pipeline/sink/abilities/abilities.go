@@ -48,8 +48,8 @@ type Target struct {
 	InPlaceAdopter     replica.InPlaceAdopter
 	Replacer           replica.Replacer
 	OwnColumnChecker   replica.OwnColumnChecker
-	RowCounter         replica.RowCounter
-	Identifier         replica.Identifier
+	RowChecker         replica.RowChecker
+	TableIdentifier    replica.TableIdentifier
 	DatabaseIdentifier replica.DatabaseIdentifier
 
 	// Erasure and versions:

@@ -24,13 +24,13 @@ func (g *Target) Abilities() *abilities.Target {
 		DatabaseIdentifier: g.real.DatabaseIdentifier,
 
 		// The methods of these cope with a real target that lacks them.
-		Adopter:        g,
-		CutoverMarker:  g,
-		Identifier:     g,
-		OriginalKeeper: g,
-		Replacer:       g,
-		Scanner:        g,
-		ScopeScanner:   g,
+		Adopter:         g,
+		CutoverMarker:   g,
+		TableIdentifier: g,
+		OriginalKeeper:  g,
+		Replacer:        g,
+		Scanner:         g,
+		ScopeScanner:    g,
 	}
 
 	if g.real.Converter != nil {
@@ -102,7 +102,7 @@ func (g *Target) Survey(ctx context.Context, name replica.Name) (replica.Survey,
 // Identify returns a text that changes when somebody replaces a part's table, but not when a step on another part does.
 func (g *Target) Identify(ctx context.Context, name replica.Name) (string, error) {
 	t, _ := g.tableOf(name)
-	identifier := g.real.Identifier
+	identifier := g.real.TableIdentifier
 	if identifier == nil || t.isDefining.Load() {
 		return "", nil
 	}

@@ -19,13 +19,13 @@ type ableTarget struct {
 
 	replica.CutoverTarget
 	replica.Grouper
-	replica.RowCounter
+	replica.RowChecker
 	replica.Spooler
 	replica.Transactor
 }
 
 func TestPartsHaveOnlyTheAbilitiesThatLeaveOtherServersAlone(t *testing.T) {
-	const always = "Adopter CutoverMarker Identifier OriginalKeeper Replacer Scanner ScopeScanner Target "
+	const always = "Adopter CutoverMarker OriginalKeeper Replacer Scanner ScopeScanner TableIdentifier Target "
 	const further = "CaseFolder Converter Customizer DatabaseIdentifier HashIndexer Indexer Loader Maintainer RangeCommitter"
 
 	for names, target := range map[string]replica.Target{always: &fakeTarget{}, always + further: ableTarget{}} {

@@ -35,7 +35,7 @@ type sharedTable struct {
 	isKnown      bool // the target has the state in stored
 	encoder      *rowbuffer.Encoder
 	schemas      map[string]*connectapi.Schema // of batches, by the IDs of their columns in the encoder
-	identity     string                        // see replica.Identifier; empty after a step that may change it
+	identity     string                        // see replica.TableIdentifier; empty after a step that may change it
 	replacements int                           // how often somebody else has changed the identity
 
 	// mu is never held during a call, and protects these.

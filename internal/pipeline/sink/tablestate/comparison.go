@@ -49,7 +49,7 @@ func (s *State) BeginComparison(r *streamformat.Record, live *shapes.Shape) {
 
 	// The left-out rows need not be remembered. The comparison finds them missing, unless the source has deleted them.
 	s.LeftOut = LeftOut{}
-	s.Feed, s.FieldIDs = Feed{}, ""
+	s.Feed, s.FieldIDs = RebuildFeed{}, ""
 	s.setProgress(s.Progress().BeginComparison(r))
 
 	s.Loading.beginComparison(r)

@@ -5,8 +5,8 @@ import (
 	"github.com/penstockio/penstock/internal/pipeline/streamformat"
 )
 
-// Feed says that the old table of a mirror takes changes although it waits for a rebuild. See sink/rebuilds.go.
-type Feed struct {
+// RebuildFeed says that the old table of a mirror takes changes although it waits for a rebuild. See sink/rebuilds.go.
+type RebuildFeed struct {
 	IsOn bool `json:"on,omitempty"`
 
 	// IsIntact says that the old table lacks nothing, so that it needs no load if the edit is taken back.
@@ -29,7 +29,7 @@ func (s *State) CanCancelRebuild() bool {
 }
 
 // StartFeeding follows the call that has made a table need a load. isIntact says that the table had all changes before.
-func (s *State) StartFeeding(isIntact bool) { s.Feed = Feed{IsOn: true, IsIntact: isIntact} }
+func (s *State) StartFeeding(isIntact bool) { s.Feed = RebuildFeed{IsOn: true, IsIntact: isIntact} }
 
 // FailRebuild notes that the target has refused the new definition of a table that is fed.
 func (s *State) FailRebuild(cause error) {

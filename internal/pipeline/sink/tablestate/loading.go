@@ -20,7 +20,7 @@ type Loading struct {
 
 	Load *RangeLoad `json:"load,omitempty"` // nil unless a load in ranges is under way. IsLoading is set only in its replay
 
-	IsSwapRefused bool `json:"swap_refused,omitempty"` // see sink/lateswap.go; it only counts with IsLoading
+	IsAwaitingSwap bool `json:"swap_refused,omitempty"` // see sink/lateswap.go; it only counts with IsLoading
 }
 
 // enterPhase stores the phase, the generation and the round of the state machine.
@@ -40,7 +40,7 @@ func (l *Loading) enterPhase(p follow.State) {
 // begin resets the counts for the load that a record begins.
 func (l *Loading) begin(r *streamformat.Record) {
 	l.Rows, l.ExpectedRows, l.ExpectedBytes = 0, r.ExpectedRows, r.ExpectedBytes
-	l.MayOverlap, l.IsSwapRefused = false, false
+	l.MayOverlap, l.IsAwaitingSwap = false, false
 }
 
 // beginComparison resets the counts for a comparison, during which the table counts as loaded.
@@ -49,10 +49,10 @@ func (l *Loading) beginComparison(r *streamformat.Record) {
 }
 
 // awaitSwap ends the ranges of a load whose staging table is complete.
-func (l *Loading) awaitSwap() { l.Load, l.IsLoading, l.IsSwapRefused = nil, true, true }
+func (l *Loading) awaitSwap() { l.Load, l.IsLoading, l.IsAwaitingSwap = nil, true, true }
 
 // end notes that the table has all rows.
-func (l *Loading) end() { l.HasLoaded, l.IsSwapRefused = true, false }
+func (l *Loading) end() { l.HasLoaded, l.IsAwaitingSwap = true, false }
 
 // DeclineLoad notes that the table takes no part in the load that a record begins.
 func (l *Loading) DeclineLoad(r *streamformat.Record) { l.Generation = r.Generation }

@@ -21,7 +21,7 @@ func (s *State) Phase() follow.Phase {
 	switch {
 	case s.Load != nil && s.Load.End == 0:
 		return follow.Copying
-	case s.IsLoading && s.IsSwapRefused:
+	case s.IsLoading && s.IsAwaitingSwap:
 		return follow.AwaitingSwap
 	case s.IsLoading && s.Load != nil:
 		return follow.Replaying
@@ -119,8 +119,8 @@ func (s *State) BeginLoad(r *streamformat.Record) {
 	s.MovedTo = ""
 }
 
-// BeginCopy begins a load in ranges at the mark with an offset. An old table that was current goes on taking the changes.
-func (s *State) BeginCopy(r *streamformat.Record, offset int64, wasCurrent bool) {
+// BeginRanges begins a load in ranges at the mark with an offset. An old table that was current goes on taking the changes.
+func (s *State) BeginRanges(r *streamformat.Record, offset int64, wasCurrent bool) {
 	position, isOutdated := s.Position, !wasCurrent || s.IsRejected
 	s.Offset = offset
 	s.BeginLoad(r)
@@ -134,7 +134,7 @@ func (s *State) BeginCopy(r *streamformat.Record, offset int64, wasCurrent bool)
 	}
 }
 
-// SkipRepeats follows BeginCopy for a table with past rows, which has the changes up to a position.
+// SkipRepeats follows BeginRanges for a table with past rows, which has the changes up to a position.
 //
 // A source that is restarted may begin a load at its last offset, and then repeat those changes. The replay must skip them, or they
 // would become past rows again. The ranges are read after the changes were first sent, so they have their effect. Only positions of
@@ -181,13 +181,14 @@ func (s *State) BeginRound(offset int64) {
 
 // RefuseSwap notes that the table has refused the rows of its staging table.
 func (s *State) RefuseSwap(cause error) {
-	s.PostponeSwap(fmt.Sprintf("%.800s. Remove the obstacle in the target, or correct the row in the source", cause))
+	s.awaitSwap()
+	s.Cause = fmt.Sprintf("%.800s. Remove the obstacle in the target, or correct the row in the source", cause)
 }
 
-// PostponeSwap moves the table to the phase AwaitingSwap. The cause is empty if the sink itself holds the swap back.
-func (s *State) PostponeSwap(cause string) {
+// HoldSwap notes that the sink itself holds the swap back. See [State.IsHeld].
+func (s *State) HoldSwap() {
 	s.awaitSwap()
-	s.Cause = cause
+	s.Cause = ""
 }
 
 // ForgetRanges drops the load of a table that takes ranges. Writers may have stored rows that were not published, so
@@ -232,7 +233,7 @@ func (s *State) EndLoad() {
 	s.Resync.end()
 	s.Comparison.end()
 	s.closeGap()
-	s.Feed = Feed{}
+	s.Feed = RebuildFeed{}
 
 	if s.Stale != nil {
 		s.Cause = "some of its partitions or shards have changed during its load"

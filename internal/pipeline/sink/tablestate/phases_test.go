@@ -16,13 +16,13 @@ func TestEachTransitionLeadsToItsPhaseAlsoAfterARestart(t *testing.T) {
 		want follow.Phase
 	}{
 		{func() { s.NeedLoad("it is new") }, follow.AwaitingLoad},
-		{func() { s.BeginCopy(r, 1, false) }, follow.Copying},
+		{func() { s.BeginRanges(r, 1, false) }, follow.Copying},
 		{func() { s.BeginReplay(2, &streamformat.RangeMark{Step: streamformat.StepReplay}) }, follow.Replaying},
 		{func() { s.BeginRound(2) }, follow.Copying},
 		{func() { s.BeginReplay(3, &streamformat.RangeMark{Step: streamformat.StepEnd}) }, follow.Replaying},
 		{func() { s.RefuseSwap(replica.ErrPending) }, follow.AwaitingSwap},
 		{s.EndLoad, follow.Streaming},
-		{func() { s.BeginCopy(r, 4, true) }, follow.Copying},
+		{func() { s.BeginRanges(r, 4, true) }, follow.Copying},
 		{func() { s.NeedLoad("the old table can't follow") }, follow.Copying},
 		{func() { s.ForgetRanges("") }, follow.AwaitingLoad},
 		{func() { s.BeginLoad(&streamformat.Record{}) }, follow.InBlocks},

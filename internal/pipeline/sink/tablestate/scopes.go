@@ -64,10 +64,10 @@ func (s *State) Rescope(r Rescoping, departures int, cause string) {
 	}
 }
 
-// BeginScope is like BeginCopy for the load of a scope. The table must have all other rows.
+// BeginScope is like BeginRanges for the load of a scope. The table must have all other rows.
 func (s *State) BeginScope(r *streamformat.Record, offset int64) {
 	before := *s
-	s.BeginCopy(r, offset, true)
+	s.BeginRanges(r, offset, true)
 	s.SkipRepeats(before.Position)
 
 	s.Scopes, s.Stale = before.Scopes, before.Stale.Without(r.Scope)

@@ -22,17 +22,17 @@ type State struct {
 	Layout   tablestream.Layout `json:"layout,omitzero"`    // as the rules have it, see tablelayout.go
 	LayoutOf replica.Name       `json:"layout_of,omitzero"` // the former name of the table, if the rule for that counts
 
-	Topic    string                `json:"topic"`
-	History  string                `json:"history,omitempty"`
-	Offset   int64                 `json:"offset"` // of the next record
-	Position streamformat.Position `json:"position"`
-	Barrier  int64                 `json:"barrier,omitempty"`
-	LastID   int64                 `json:"last_id,omitempty"`  // in the column with RoleID
-	FirstID  int64                 `json:"first_id,omitempty"` // in that column, if the table continues another
+	Topic        string                `json:"topic"`
+	TopicHistory string                `json:"history,omitempty"`
+	Offset       int64                 `json:"offset"` // of the next record
+	Position     streamformat.Position `json:"position"`
+	Barrier      int64                 `json:"barrier,omitempty"`
+	LastID       int64                 `json:"last_id,omitempty"`  // in the column with RoleID
+	FirstID      int64                 `json:"first_id,omitempty"` // in that column, if the table continues another
 
-	MinRows int64 `json:"min_rows,omitempty"` // that a mirror has at least, see rowcounts.go
+	MinRows int64 `json:"min_rows,omitempty"` // that a mirror has at least, see sink/rowcounts.go
 
-	// CheckedKeys is the position up to which no insert has met another row with its key, see repeatedkeys.go.
+	// CheckedKeys is the position up to which no insert has met another row with its key, see sink/repeatedkeys.go.
 	CheckedKeys streamformat.Position `json:"checked_keys,omitzero"`
 
 	Trace
@@ -59,8 +59,8 @@ type State struct {
 	LeftOut LeftOut `json:"left_out,omitzero"`
 
 	// These are for a [replica.Rebuilder].
-	Feed     Feed   `json:"feed,omitzero"`
-	FieldIDs string `json:"field_ids,omitempty"` // the streamformat.Header.FieldIDs of Live
+	Feed     RebuildFeed `json:"feed,omitzero"`
+	FieldIDs string      `json:"field_ids,omitempty"` // the streamformat.Header.FieldIDs of Live
 
 	Gaps
 
@@ -70,7 +70,7 @@ type State struct {
 	// HasOldNames says that a table of the way back has yet to follow the rename of a column.
 	HasOldNames bool `json:"old_names,omitempty"`
 
-	// IsOnlyCopy is that of the last record's definition. See onlycopy.go.
+	// IsOnlyCopy is that of the last record's definition. See sink/onlycopy.go.
 	IsOnlyCopy bool `json:"-"`
 
 	Naming

@@ -195,7 +195,7 @@ func (s *Set) noteFailure(d *Document, log Log, failure error) (err error) {
 		s.reload(d, failure.Error())
 	case isChanged && d.retry.changes >= maxChanges: // the log does not explain it
 		for _, t := range s.TablesOf(d) {
-			s.Host.MarkStale(t)
+			s.Host.MarkUnknown(t)
 		}
 	case isChanged:
 		d.retry.changes++

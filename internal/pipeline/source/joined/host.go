@@ -17,8 +17,8 @@ type Host interface {
 	// StreamOf returns the stream with a name, which has the given documents from now on.
 	StreamOf(d *Document, name tablestream.Name) Stream
 
-	// MarkStale has a table defined and loaded again.
-	MarkStale(t *documents.Table)
+	// MarkUnknown has a table defined and loaded again.
+	MarkUnknown(t *documents.Table)
 
 	// AskedBarrier returns the last barrier that was asked for.
 	AskedBarrier() int64

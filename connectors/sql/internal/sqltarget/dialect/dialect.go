@@ -52,7 +52,7 @@ type Direct interface {
 	replica.Customizer
 	replica.DatabaseIdentifier
 	replica.HashIndexer
-	replica.Identifier
+	replica.TableIdentifier
 	replica.Spooler
 
 	ColumnName(source string) string
