@@ -240,6 +240,8 @@ func (b *Bucket) explain(ctx context.Context, err error) error {
 	case "ExpiredToken":
 		e.Kind = objstore.ErrUnavailable
 		b.credentials.Expire() // by our clock, the session may not be over yet
+	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken":
+		b.credentials.Expire() // the keys may have been rotated
 	}
 	if e.Is(objstore.ErrDenied) {
 		e.Cause = b.machine.explain(err)

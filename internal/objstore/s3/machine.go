@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
@@ -17,9 +16,6 @@ import (
 
 	"github.com/penstockio/penstock/internal/grants"
 )
-
-// anonymousTime is how long requests stay anonymous before the machine is asked for credentials again.
-const anonymousTime = 10 * time.Second
 
 // machine provides the credentials that AWS's SDK finds on this machine: in environment variables, in a profile, or as the
 // role of a pod or an instance. Where nothing names an identity and the instance has no role, requests are anonymous.
@@ -60,7 +56,7 @@ func (m *machine) Retrieve(ctx context.Context) (aws.Credentials, error) {
 		return aws.Credentials{}, err
 	}
 	m.whyAnonymous.Store(new(err.Error()))
-	return aws.Credentials{CanExpire: true, Expires: time.Now().Add(anonymousTime)}, nil
+	return aws.Credentials{}, nil
 }
 
 // explain adds to a refusal that its request was anonymous, if that is so.

@@ -10,6 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/penstockio/penstock/internal/grants"
 )
@@ -98,4 +102,21 @@ func TestTheRequestsOfATenantWithoutAKeyAreAnonymous(t *testing.T) {
 	if got := m.explain(errors.New("denied")).Error(); !strings.Contains(got, "add cloud-identity to tenant.grants") {
 		t.Errorf("a refusal is explained as %s", got)
 	}
+}
+
+func TestRotatedKeysAreReadWithoutARestart(t *testing.T) {
+	const profile = "[default]\naws_access_key_id = %s\naws_secret_access_key = secret\n"
+	inPod(t, fmt.Sprintf(profile, "old"))
+
+	synctest.Test(t, func(t *testing.T) {
+		keys := credentials.New(&provider{sdk: &machine{}})
+		before, _ := keys.GetWithContext(nil)
+
+		err := os.WriteFile(os.Getenv("AWS_CONFIG_FILE"), fmt.Appendf(nil, profile, "new"), 0o600)
+		time.Sleep(keysLifetime)
+
+		if after, _ := keys.GetWithContext(nil); before.AccessKeyID != "old" || after.AccessKeyID != "new" {
+			t.Errorf("the keys are %q, and then %q; writing the file gives %v", before.AccessKeyID, after.AccessKeyID, err)
+		}
+	})
 }

@@ -8,17 +8,21 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// credentialsTimeout bounds a request for credentials.
-const credentialsTimeout = 10 * time.Second
+const (
+	// credentialsTimeout bounds the search for credentials. A credential_process may wait for its user.
+	credentialsTimeout = time.Minute
+
+	// keysLifetime is how long credentials without an expiry are cached. Their file may get new keys at any time.
+	keysLifetime = 10 * time.Second
+)
 
 // provider passes the credentials of AWS's SDK to minio-go, which caches them. Credentials without a key are anonymous.
 type provider struct {
-	sdk       aws.CredentialsProvider
-	expiry    credentials.Expiry
-	isLasting bool // the last credentials never expire
+	sdk    aws.CredentialsProvider
+	expiry credentials.Expiry
 }
 
-func (p *provider) IsExpired() bool { return !p.isLasting && p.expiry.IsExpired() }
+func (p *provider) IsExpired() bool { return p.expiry.IsExpired() }
 
 func (p *provider) Retrieve() (credentials.Value, error) { return p.RetrieveWithCredContext(nil) }
 
@@ -30,7 +34,9 @@ func (p *provider) RetrieveWithCredContext(*credentials.CredContext) (credential
 		return credentials.Value{}, err
 	}
 
-	p.isLasting = !found.CanExpire
+	if !found.CanExpire {
+		found.Expires = time.Now().Add(keysLifetime)
+	}
 	p.expiry.SetExpiration(found.Expires, credentials.DefaultExpiryWindow)
 	if !found.HasKeys() {
 		return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil

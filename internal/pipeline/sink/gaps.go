@@ -90,7 +90,7 @@ func (t *storedTable) continueAfter(predecessor tablestate.State, topic string) 
 	}
 
 	s := &t.state
-	s.TopicHistory, s.Offset, s.Position = predecessor.TopicHistory, predecessor.Offset, predecessor.Position
+	s.HistoryID, s.Offset, s.Position = predecessor.HistoryID, predecessor.Offset, predecessor.Position
 	s.HasLoaded, s.ChangeMillis, s.Gap = predecessor.HasLoaded, predecessor.ChangeMillis, predecessor.Gap
 	s.Clock, s.Trace = predecessor.Clock, predecessor.Trace
 	t.inheritNames(&predecessor)
@@ -118,7 +118,7 @@ func (t *tableReplica) findPredecessor(ctx context.Context, former tablestate.St
 		last = archived.state
 	}
 
-	isOfSameRecords := last.Owner == t.cfg.Owner && last.TopicHistory == origin.History && last.Offset >= origin.Offset
+	isOfSameRecords := last.Owner == t.cfg.Owner && last.HistoryID == origin.History && last.Offset >= origin.Offset
 	if isOfSameRecords && last.Mode == t.cfg.Mode {
 		t.table.continueAfter(last, origin.Topic)
 	}

@@ -101,7 +101,7 @@ func (t *tableReplica) jump(origin connectapi.Origin, r *streamformat.Record) {
 	} else {
 		t.table.noteGap(cause)
 	}
-	s.TopicHistory, s.Offset = origin.History, origin.Offset
+	s.HistoryID, s.Offset = origin.History, origin.Offset
 }
 
 // apply carries out the actions of the state machine for the table's next record. A state that is stored meanwhile still has

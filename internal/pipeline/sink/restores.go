@@ -28,7 +28,7 @@ func (t *tableReplica) enterHistory(origin connectapi.Origin, r *streamformat.Re
 	}
 
 	s := &t.table.state
-	if !r.Run.HasLog() || !connectapi.IsSameTopic(s.TopicHistory, origin.History) {
+	if !r.Run.HasLog() || !connectapi.IsSameTopic(s.HistoryID, origin.History) {
 		s.EndRejoin()
 		t.jump(origin, r)
 		return nil

@@ -60,7 +60,7 @@ func TestTheStateOfVersion1(t *testing.T) {
 	w := plainParts(replica.Config{Mode: replica.SoftDelete})
 	live := w.designer.Evolve(w.designer.Evolve(nil, define("1:a", "2:b")).Next, define("2:c")).Next
 	want := tablestate.State{
-		Version: 1, Owner: "shop", FormerOwners: []string{"old"}, Mode: replica.SoftDelete, Topic: "shop.table.db.t", TopicHistory: "h", Offset: 7,
+		Version: 1, Owner: "shop", FormerOwners: []string{"old"}, Mode: replica.SoftDelete, Topic: "shop.table.db.t", HistoryID: "h", Offset: 7,
 		Position: streamformat.Position{1, 2, 3}, Barrier: 4, LastID: 5, Live: live, Staged: live, Generation: 6, IsLoading: true,
 		MayOverlap: true, HasLoaded: true, Rows: 8, ExpectedRows: 9, NeedsLoad: true, IsRejected: true, Cause: "why", IsDropped: true, MovedTo: "to",
 	}

@@ -322,7 +322,7 @@ func (x *transactions) noteLatest(q *queue, origin connectapi.Origin) {
 	q.taken = streamformat.Position{}
 	if q.isMember {
 		s := &x.dispatcher.topics[origin.Topic].replica.table.state
-		if !connectapi.IsEarlierHistory(s.TopicHistory, origin.History) && !s.IsRejoining() {
+		if !connectapi.IsEarlierHistory(s.HistoryID, origin.History) && !s.IsRejoining() {
 			q.taken = s.Position
 		}
 		x.latest = later(x.latest, q.passed, q.taken)

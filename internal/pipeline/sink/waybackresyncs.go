@@ -55,7 +55,7 @@ type announcedLoad struct {
 
 // isAfter reports whether a table has yet to begin the load. l may be nil.
 func (l *announcedLoad) isAfter(s *tablestate.State) bool {
-	return l != nil && l.generation != s.Generation && (l.origin.Offset >= s.Offset || l.origin.History != s.TopicHistory)
+	return l != nil && l.generation != s.Generation && (l.origin.Offset >= s.Offset || l.origin.History != s.HistoryID)
 }
 
 // noteLoad notes a record if it begins a load. The record need not be due.

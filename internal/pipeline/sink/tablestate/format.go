@@ -15,18 +15,23 @@ const (
 	Version = 8
 )
 
+// storedState is the JSON of a state. The manual has a query for the tables that may be inconsistent, which looks for needs_load.
+// So that member is also stored if only a scope needs a load.
+type storedState struct {
+	State
+	IsOnlyStale bool `json:"only_stale,omitempty"`
+}
+
 // Encode returns the stored form of a state.
 func Encode(s State) ([]byte, error) {
-	s.Version = Version
-	return json.Marshal(s)
+	stored := storedState{State: s, IsOnlyStale: s.NeedsScope()}
+	stored.Version, stored.NeedsLoad = Version, s.NeedsLoad || stored.IsOnlyStale
+	return json.Marshal(stored)
 }
 
 // Decode reads a stored state of any version.
 func Decode(data []byte) (State, error) {
-	var stored struct {
-		State
-		IsOnlyStale bool `json:"only_stale"`
-	}
+	var stored storedState
 	if err := json.Unmarshal(data, &stored); err != nil {
 		return stored.State, fmt.Errorf("its stored state is damaged: %w. Drop the table, and it is resynced", err)
 	}
@@ -36,8 +41,7 @@ func Decode(data []byte) (State, error) {
 		return s, fmt.Errorf("its stored state has version %d, and this plugin reads %d. Upgrade the plugin", s.Version, Version)
 	}
 
-	// Earlier releases also stored needs_load for a table that only needed a scope, or that was being compared.
-	if stored.IsOnlyStale || s.IsComparing {
+	if stored.IsOnlyStale || s.IsComparing { // earlier releases stored needs_load with comparing
 		s.NeedsLoad = false
 	}
 	if s.Version < gapsVersion {

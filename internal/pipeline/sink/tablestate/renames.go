@@ -50,8 +50,8 @@ func (n *Naming) NoteLeft(left LeftTopic) {
 
 // MoveTo lets the table go on with a record in the topic of its new name. position is that of the record.
 func (s *State) MoveTo(topic, history string, offset int64, position streamformat.Position) {
-	s.NoteLeft(LeftTopic{s.Topic, s.TopicHistory, s.Offset})
-	s.Topic, s.TopicHistory, s.Offset, s.Barrier, s.NamedAt = topic, history, offset, 0, position
+	s.NoteLeft(LeftTopic{s.Topic, s.HistoryID, s.Offset})
+	s.Topic, s.HistoryID, s.Offset, s.Barrier, s.NamedAt = topic, history, offset, 0, position
 	s.Staged, s.Rejoin = nil, Rejoin{}
 	s.NoteReturned()
 }

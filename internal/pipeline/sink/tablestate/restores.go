@@ -74,10 +74,10 @@ func (s *State) NoteRepeat(r *streamformat.Record) {
 }
 
 // TopicHistory returns the history in which the Offset counts.
-func (s *State) TopicHistory() string { return cmp.Or(s.Rejoin.History, s.TopicHistory) }
+func (s *State) TopicHistory() string { return cmp.Or(s.Rejoin.History, s.HistoryID) }
 
 // EndRejoin notes that the table has found its place in the restored topic, or has given that up.
-func (s *State) EndRejoin() { s.TopicHistory, s.Rejoin = s.TopicHistory(), Rejoin{} }
+func (s *State) EndRejoin() { s.HistoryID, s.Rejoin = s.TopicHistory(), Rejoin{} }
 
 // NoteRun keeps the run of a record that the table has taken.
 func (s *State) NoteRun(r *streamformat.Record) {

@@ -22,13 +22,13 @@ type State struct {
 	Layout   tablestream.Layout `json:"layout,omitzero"`    // as the rules have it, see tablelayout.go
 	LayoutOf replica.Name       `json:"layout_of,omitzero"` // the former name of the table, if the rule for that counts
 
-	Topic        string                `json:"topic"`
-	TopicHistory string                `json:"history,omitempty"`
-	Offset       int64                 `json:"offset"` // of the next record
-	Position     streamformat.Position `json:"position"`
-	Barrier      int64                 `json:"barrier,omitempty"`
-	LastID       int64                 `json:"last_id,omitempty"`  // in the column with RoleID
-	FirstID      int64                 `json:"first_id,omitempty"` // in that column, if the table continues another
+	Topic     string                `json:"topic"`
+	HistoryID string                `json:"history,omitempty"`
+	Offset    int64                 `json:"offset"` // of the next record
+	Position  streamformat.Position `json:"position"`
+	Barrier   int64                 `json:"barrier,omitempty"`
+	LastID    int64                 `json:"last_id,omitempty"`  // in the column with RoleID
+	FirstID   int64                 `json:"first_id,omitempty"` // in that column, if the table continues another
 
 	MinRows int64 `json:"min_rows,omitempty"` // that a mirror has at least, see sink/rowcounts.go
 
