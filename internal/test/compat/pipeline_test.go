@@ -201,14 +201,20 @@ func (p *pipeline) endOffsets(t *testing.T, prefix string) kadm.ListedOffsets {
 func (p *pipeline) awaitSinks(t *testing.T) {
 	t.Helper()
 	for name := range p.sinks() {
-		ends := p.endOffsets(t, p.inputOf(name))
-		p.await(t, name+" has committed all records", func(map[string]api.Expanded) bool {
-			committed, err := p.admin.FetchOffsets(t.Context(), "connect-"+name)
-			isDone := err == nil
-			ends.Each(func(end kadm.ListedOffset) {
-				isDone = isDone && committed[end.Topic][end.Partition].At >= end.Offset
-			})
-			return isDone
-		})
+		p.awaitSink(t, name, p.inputOf(name))
 	}
+}
+
+// awaitSink waits until a sink has committed all records of the topics that begin with a prefix.
+func (p *pipeline) awaitSink(t *testing.T, name, prefix string) {
+	t.Helper()
+	ends := p.endOffsets(t, prefix)
+	p.await(t, name+" has committed all records", func(map[string]api.Expanded) bool {
+		committed, err := p.admin.FetchOffsets(t.Context(), "connect-"+name)
+		isDone := err == nil
+		ends.Each(func(end kadm.ListedOffset) {
+			isDone = isDone && committed[end.Topic][end.Partition].At >= end.Offset
+		})
+		return isDone
+	})
 }
