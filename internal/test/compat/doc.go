@@ -13,6 +13,8 @@
 //     metrics.
 //   - metrics.txt has names, types and labels, from docs/reference/metrics.md.
 //   - protocol.txt has the calls, fields and enums of the plugin protocol.
+//   - go.txt has the exported names of the root package of connect-api, and each name of its other packages that the manual or an
+//     example spells. Another test compiles the examples, and the Go code in the manual.
 //
 // A test fails if a name is missing or its default has changed; new names pass. If the change is intended and the manual shows the
 // name, write its upgrade step into the changelog. Then write the lists again:
@@ -25,6 +27,8 @@
 // release has stored, each with the facts that the release itself showed after it had continued from that archive. This tree must
 // show the same facts. If it does not, fix the code, and not the baseline.
 //
+//   - first.tar.zst has the connectors of the first release: a MySQL source with its offset and schema history, a file source,
+//     and sinks for Elasticsearch, the lake and a file. The test shows that each continues without a loss or a repeat.
 //   - server.tar.zst has topics, group offsets, transactions, a share group, schemas, users, ACLs, quotas, the audit log,
 //     and connectors with sealed secrets. The test compares what clients read, and what they may do.
 //   - mysql.tar.zst and postgres.tar.zst have the offsets of CDC and JDBC sources, the schema history or the slots, lasting
