@@ -63,6 +63,8 @@ var rules = []debeziumtest.Rule{
 	}),
 	allow("Defaults", "field/text/default|row/text", pairs("it/it's")),
 	allow("Defaults", "field/decimal/default", pairs("<nil>/0x0d", "<nil>/13")), // 12.5 for numeric(6)
+	allow("Defaults", "row/decimal", inDelete(pairs("0x00/0x0d", "0/13"))),
+	allow("Defaults", "row/text", inDelete(pairs(hashOfIt+"/"+hashOfIts))),
 	allow("Comments", "field/[a-z]+/(doc|source.comment)", func(d difference) bool {
 		return d.Config["include.schema.comments"] == "true" && d.Ours == "a column"
 	}),
@@ -72,6 +74,12 @@ var rules = []debeziumtest.Rule{
 		return d.Theirs == nil && d.OurSibling("__debezium.source.column.type") == "INT4" // it is chosen by this type
 	})),
 }
+
+// These are the hashes of it and of it's in the variant masks.
+const (
+	hashOfIt  = "1eb7ba4577481574c6d728e427b1f9f93645d53e56b040dadfbf05f1350430bb"
+	hashOfIts = "256ae1914258f90e41ebfc7d9fa969c54e3673c56d63ebc008cd7c898830735d"
+)
 
 func TestEveryRuleIsExplained(t *testing.T) {
 	debeziumtest.WantExplained(t, rules, "../../DIFFERENCES.md")
@@ -83,6 +91,11 @@ func isInSnapshot(d difference) bool {
 
 func inSnapshot(applies func(difference) bool) func(difference) bool {
 	return func(d difference) bool { return isInSnapshot(d) && applies(d) }
+}
+
+// inDelete is for the old row of a delete, which has the defaults of the columns that the WAL lacks.
+func inDelete(applies func(difference) bool) func(difference) bool {
+	return func(d difference) bool { return d.OurRecord.Text("value/op") == "d" && applies(d) }
 }
 
 // isPlaceholder reports whether our record names the field as one that the log has left out.
