@@ -374,7 +374,7 @@ func TestTransformsWarnOfPatternsThatMatchNoTopic(t *testing.T) {
 			return warningsOf(chain)
 		}
 
-		if got := warningAfter(nil, "shop.db.people"); !strings.HasPrefix(got, key+" has matched no topic") {
+		if got := warningAfter(nil, "shop.db.people"); !strings.HasPrefix(got, "warning: "+key+" has matched no topic") {
 			t.Errorf("without a match, the warning is %q", got)
 		}
 		for _, got := range []string{

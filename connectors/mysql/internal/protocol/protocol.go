@@ -12,10 +12,10 @@ import (
 
 var errMalformed = errors.New("the server did not respond as MySQL does: a packet is malformed")
 
-// Guard calls a function that uses go-mysql, and returns an error if it panics.
+// Guard calls a function that uses go-mysql, and returns one error if it panics or finds a packet malformed.
 func Guard[T any](call func() (T, error)) (_ T, err error) {
 	defer func() {
-		if recover() != nil {
+		if recover() != nil || errors.Is(err, mysql.ErrMalformPacket) {
 			err = errMalformed
 		}
 	}()

@@ -91,6 +91,7 @@ func (c *Conn) logIn(ctx context.Context, tlsConfig *tls.Config, attempt dbtls.A
 
 	useTLS := func(conn *client.Conn) error {
 		conn.SetTLSConfig(tlsConfig)
+		conn.AllowCleartextPasswords() // the socket withholds it, by stricter rules
 		if attempt.WithholdsClearPassword {
 			socket.guarded = conn
 		}
