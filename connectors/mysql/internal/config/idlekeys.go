@@ -27,7 +27,8 @@ func (s *Settings) keyConditions() []idlekeys.Condition {
 			"streaming.delay.ms", "skip.messages.without.change", "tombstones.on.delete", "include.query",
 			"reload.after.schema.change", "incremental.snapshot.chunk.size", "read.only", "connect.keep.alive.interval.ms",
 			"gtid.source.filter.dml.events", "inconsistent.schema.handling.mode", "unavailable.value.placeholder",
-			"event.processing.failure.handling.mode", "event.deserialization.failure.handling.mode", "skipped.operations"),
+			"event.processing.failure.handling.mode", "event.deserialization.failure.handling.mode", "skipped.operations",
+			CascadesExcludeKey),
 		when(s.SignalTable == "", "without signal.data.collection, since nothing else is ever written", "read.only"),
 
 		when(s.GTIDSourceInclude == "" && s.GTIDSourceExclude == "", "without gtid.source.includes or gtid.source.excludes",
