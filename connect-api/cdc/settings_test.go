@@ -87,7 +87,7 @@ func TestModesMayBeInAnyCase(t *testing.T) {
 }
 
 func TestPatternsOfASignalShareOneTimeLimit(t *testing.T) {
-	tables := []sourcedb.TableID{{"d", "t"}}
+	tables := []sourcedb.TableID{{Namespace: "d", Name: "t"}}
 
 	matched, err := matchTables([]string{".*", "d.t"}, tables, time.Now().Add(time.Minute))
 	_, lateErr := matchTables([]string{".*"}, tables, time.Now().Add(-time.Second))

@@ -305,7 +305,7 @@ func TestVerificationsRunTogetherAndDelayNoCascadeWithValues(t *testing.T) {
 	var keys []sourcedb.ForeignKey
 	var want []sourcedb.TableID
 	for i := range maxVerifications + 2 {
-		keys = append(keys, deletingKey(sourcedb.TableID{"shop", fmt.Sprint("child", i)}, orders))
+		keys = append(keys, deletingKey(sourcedb.TableID{Namespace: "shop", Name: fmt.Sprint("child", i)}, orders))
 	}
 	q.SetForeignKeys(keys)
 	for _, key := range keys {

@@ -205,7 +205,7 @@ func (o olderRecord) hasHiddenInput(c tablestream.Column, isAdded bool) bool {
 func inputOf(c tablestream.Column) (_ tablestream.Column, isAggregate bool) {
 	text, isAggregate := c.Schema.Parameter(tablestream.AggregateParameter)
 	_, name, _ := strings.Cut(text, ":")
-	return tablestream.Column{Name: name, Schema: tablestream.Schema{rowIn(c)}}, isAggregate
+	return tablestream.Column{Name: name, Schema: tablestream.Schema{Schema: rowIn(c)}}, isAggregate
 }
 
 // revealsColumn is like reveals for a column that is no aggregate.
@@ -231,7 +231,7 @@ func (o olderRecord) revealsColumn(path string, c tablestream.Column, isOfOneTab
 	inner := o
 	inner.row = nil
 	for _, f := range embedded.Fields() {
-		inner.row = append(inner.row, tablestream.Column{Name: f.Name, Schema: tablestream.Schema{f.Schema}})
+		inner.row = append(inner.row, tablestream.Column{Name: f.Name, Schema: tablestream.Schema{Schema: f.Schema}})
 	}
 	return slices.ContainsFunc(inner.row, func(field tablestream.Column) bool { return inner.reveals(path+"."+c.Name, field, false) })
 }

@@ -257,6 +257,8 @@ func TestATargetThatIsDownFillsTheBudgetBeforeTheSourcesDisk(t *testing.T) {
 		return err == nil && starts[topic][0].Offset > committed[topic][0].At
 	})
 
+	// The sink may have fetched the deleted changes before, and would then miss none.
+	must(t, s.Client().RestartTask(t.Context(), api.TaskID{Connector: "shop.copy"}))
 	must(t, targetServer.Start())
 	s.awaitValue(flaky.DB, "SELECT count(*) FROM blobs WHERE _unavailable = '*'", 1)
 	s.awaitBarrier()
