@@ -132,9 +132,10 @@ var findingCases = map[string]findingCase{
 		want:     "warning database.exclude.list.*put shop.t into table.exclude.list",
 	},
 	"cascade into a table without a key": {
-		only: mysqltest.MariaDB,
-		sql:  "CREATE TABLE shop.u (n INT REFERENCES shop.t (id) ON DELETE CASCADE)",
-		want: "warning cascades.exclude.list.*shop.u.*primary key",
+		only:     mysqltest.MariaDB,
+		sql:      "CREATE TABLE shop.u (n INT REFERENCES shop.t (id) ON DELETE CASCADE)",
+		settings: "message.key.columns=shop.u:n", // or the events' lack of a key would be a second finding
+		want:     "warning cascades.exclude.list.*shop.u.*primary key",
 	},
 }
 

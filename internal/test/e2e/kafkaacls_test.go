@@ -283,13 +283,17 @@ func runSinkOnStrictKafka(t *testing.T, k *strictKafka, w *testenv.Penstock) {
 func runMySQLOnStrictKafka(t *testing.T, k *strictKafka, w *testenv.Penstock) {
 	db := testenv.SharedMariaDB(t)
 	db.Exec(t, "CREATE OR REPLACE DATABASE strict; CREATE TABLE strict.t (id INT PRIMARY KEY); INSERT INTO strict.t VALUES (1)")
-	k.createTopics(t, "delete", "db.strict.t", "db.history", "db.signals")
+	db.Exec(t, "CREATE TABLE strict.c (id INT PRIMARY KEY, t INT REFERENCES strict.t (id) ON DELETE CASCADE); INSERT INTO strict.c VALUES (1, 1)")
+	k.createTopics(t, "delete", "db.strict.t", "db.strict.c", "db.history", "db.signals")
+	k.createTopics(t, "compact", "db-child-keys")
 	cfg := mysqlSource(db, "db", "strict", config{
 		"schema.history.internal.kafka.topic": "db.history",
 		"signal.kafka.topic":                  "db.signals",
 		"include.schema.changes":              "false",
 	})
 	k.grantToSource(t, "db", "db.strict.t")
+	k.grantToSource(t, "db", "db.strict.c")
+	k.grant(t, "the [keys of MySQL's child rows](../sources/cascades.md#the-store-of-keys)", cfg)
 	k.grant(t, "a MySQL schema history", cfg)
 	k.grant(t, "signals", cfg)
 
@@ -301,6 +305,8 @@ func runMySQLOnStrictKafka(t *testing.T, k *strictKafka, w *testenv.Penstock) {
 	expect(t, w, "POST /connectors/db/tasks/0/restart", 204) // it reads its history then
 	db.Exec(t, "INSERT INTO strict.t VALUES (2)")
 	k.awaitRecords(t, "db.strict.t", 3)
+	db.Exec(t, "DELETE FROM strict.t WHERE id = 1")
+	k.awaitRecords(t, "db.strict.c", 3) // the row, its delete and its tombstone
 	expect(t, w, "DELETE /connectors/db", 204)
 }
 
