@@ -127,6 +127,7 @@ func (p *pipeline) resume(t *testing.T) {
 	p.db.exec(t, "ALTER TABLE shop."+alteredTable+" ADD COLUMN remark VARCHAR(20);")
 
 	p.server.Start(t)
+	p.keepCuttingTimestamps(t)
 	for _, name := range appendingSinks {
 		check(t, p.server.Client().Do(t.Context(), http.MethodPut, name, "/resume"))
 	}
@@ -140,6 +141,19 @@ func (p *pipeline) resume(t *testing.T) {
 	p.create(t, map[string]api.Config{"new": p.changeSource("new", nil)})
 	p.awaitTopics(t, "new", countRows(tables)-len(tables))
 	p.awaitSinks(t)
+}
+
+// keepCuttingTimestamps takes the changelog's upgrade step for JDBC sources, which otherwise stop at a timestamp with microseconds.
+func (p *pipeline) keepCuttingTimestamps(t *testing.T) {
+	for name := range p.pollingSources() {
+		call(t, http.MethodPatch, p.server.REST+"/connectors/"+name+"/config", `{"timestamp.granularity": "connect_logical"}`)
+	}
+	for name := range p.pollingSources() {
+		testenv.Eventually(t, patience, name+" runs with the new setting", func() bool {
+			status, err := p.server.Client().Status(t.Context(), name)
+			return err == nil && len(status.Tasks) == 1 && status.Tasks[0].State == api.Running && !status.Tasks[0].IsOutdated
+		})
+	}
 }
 
 func (p *pipeline) create(t *testing.T, connectors map[string]api.Config) {

@@ -472,10 +472,11 @@ func TestALargeDocumentArrivesOrFailsTheCommands(t *testing.T) {
 	}
 
 	useLimit("")
-	p.once()
+	p.expectFailure("verify has found differences") // until the next verify
 	if report := p.verify(); !report.IsEqual || report.Tables[0].TargetRows != 2 {
 		t.Errorf("without max_bytes, verify says %+v", report)
 	}
+	p.once()
 }
 
 func TestOtherChangesPassALargeFanOutThatOutlastsARestart(t *testing.T) {
