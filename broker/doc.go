@@ -6,8 +6,8 @@
 // # Parts
 //
 //   - broker/internal/store keeps all records and metadata in one commit log, with an index.
-//   - broker/topic, broker/internal/group, broker/sharegroup and broker/internal/txn keep topics, consumer groups, share groups, and transactions
-//     with their producers. Their state is in the store.
+//   - broker/topic, broker/internal/group, broker/sharegroup and broker/internal/txn keep topics, consumer groups,
+//     share groups, and transactions with their producers. Their state is in the store.
 //   - broker/internal/parked keeps delayed and transactional messages. broker/internal/search finds messages, with the
 //     help of keyindex and trace beside it.
 //   - broker/internal/drain deletes the records of transit topics, and says whether groups have drained partitions.

@@ -2,7 +2,7 @@ package cdc
 
 import "github.com/penstockio/penstock/connect-api/sourcedb"
 
-// The guide for connectors names ColumnScan in this package, so this package has it and the types of its methods under their names.
+// These are aliases of ColumnScan, which the guide for connectors shows as cdc.ColumnScan, and of the types in its methods.
 // Package sourcedb declares and describes them.
 type (
 	// ColumnScan is [sourcedb.ColumnScan].

@@ -5,7 +5,8 @@
 // applies filters and masks, sends offsets, and reports progress and metrics. The source implements [Database]. The
 // package's example is a whole source, for documents without fixed columns.
 //
-// Package sourcedb declares the tables, rows and scans that a source passes to the driver, and the optional interfaces for pipelines.
+// Package sourcedb declares the tables, rows and scans that a source passes to the driver, and the optional interfaces
+// for pipelines.
 //
 // # What a source supplies
 //

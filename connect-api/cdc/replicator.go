@@ -93,8 +93,8 @@ func (r *Replicator) ForgetNumbers() {
 	r.engine.Tables.ForgetNumbers()
 }
 
-// MarkUnknown says that the source does not know the definition of a captured table, or whether that exists. Its changes are
-// dropped until a snapshot has defined and loaded it.
+// MarkUnknown drops the changes of a captured table until a snapshot has defined and loaded the table. A source calls it
+// when it does not know the table's definition, or whether the table exists.
 func (r *Replicator) MarkUnknown(id sourcedb.TableID, number uint32) {
 	r.engine.Tables.MarkUnknown(id.TableName(), number)
 }

@@ -63,8 +63,8 @@ type FallbackTarget interface {
 	// Attach stores the state of a table, and removes the mark of an earlier cutover.
 	Attach(ctx context.Context, s *Step) error
 
-	// PrepareSwap gives a table the column names of its complete staging table, and changes no row. That keeps the DDL of a swap
-	// out of the transaction of the tables.
+	// PrepareSwap alters a table so that it has the column names of its complete staging table. It changes no row. The swap
+	// then needs no DDL in the transaction that all tables share.
 	PrepareSwap(ctx context.Context, s *Step) error
 
 	// CleanUpSwap removes what a committed swap has left.

@@ -17,8 +17,9 @@ type Scanner interface {
 	// leave out the rows that the filter refuses, whose indexes are those of the columns. emit may change the row.
 	Scan(ctx context.Context, t *Table, columns []Column, f *tablescan.Filter, emit func(*tablescan.Row) error) error
 
-	// NoteDetails gives the columns that are about to be scanned the details that they keep, with table.Type.WithDetails, such as
-	// the difference between 1.5 and 1.50. Scan must make its texts with those types. A comparison overlooks all other details.
+	// NoteDetails is called before a scan, and sets the type of each column with table.Type.WithDetails. The details are the
+	// differences between equal values that the target keeps, such as that between 1.5 and 1.50. Scan must make its texts with
+	// those types. A comparison ignores all other details.
 	NoteDetails(ctx context.Context, t *Table, columns []Column) error
 }
 

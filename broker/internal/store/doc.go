@@ -27,8 +27,8 @@
 //
 //   - broker/datadir opens the data directory: its lock, its identity, the logs, and the reserve of disk space.
 //   - broker/internal/store/batches finds and reads record batches, and counts what each segment holds.
-//   - broker/internal/store/relocation has the format of the cold log's entries, and broker/internal/store/snapshot writes and restores
-//     the snapshots in the main log.
+//   - broker/internal/store/relocation has the format of the cold log's entries.
+//   - broker/internal/store/snapshot writes and restores the snapshots in the main log.
 //   - broker/internal/store/maintenance is the background work: retention, compaction, relocation, deleting segments, snapshots
 //     and scrubbing.
 //   - broker/repair verifies and repairs the data of a stopped broker.

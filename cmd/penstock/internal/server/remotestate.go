@@ -165,7 +165,7 @@ func (r *remoteState) acquire(ctx context.Context, check func(*broker.LeaseHolde
 	})
 }
 
-// noteKeptVersions says what a bucket with versioning still has after a deletion.
+// noteKeptVersions tells the user that a bucket with versioning keeps the deleted state as older versions.
 func (r *remoteState) noteKeptVersions() {
 	if r.store.KeepsVersions() {
 		r.notef("The bucket has versioning, so it still keeps the deleted objects of %s as noncurrent versions, with rows of your "+
